@@ -44,5 +44,7 @@
 /* Backups (docs/internals/formats.md 10) */
 #define LIMIT_DESTROYED 1000000u        /* tombstones that stop a restore of destroyed objects */
 #define LIMIT_DESTROYED_INDEXED 100000u /* per indexing command; part of the log format */
+#define LIMIT_PURGED 1000000u           /* purged ids that are remembered; part of the log format */
+#define LIMIT_PURGED_VERSIONS 8192u     /* a purged key's last versions; part of the log format */
 
 #endif

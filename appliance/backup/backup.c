@@ -125,6 +125,7 @@ static void run_check(void *arg)
         sweep(b, HOUR_S);
     }
     backups_scan(b->a, &b->seen);
+    backup_headers_read(b->a, &b->seen_headers);
 }
 
 /* Adopts the scan's result. A due backup starts only here, when the directory has just
@@ -138,6 +139,9 @@ static void on_scanned(void *arg)
         return;
     }
     b->known = b->seen;
+    buf_drop(&b->headers.files);
+    b->headers = b->seen_headers;
+    b->seen_headers = (struct backup_headers){ .complete = false };
     b->scanned_ms = clock_mono_ms(b->a->clock);
     if (backup_job_stopped(b) != ERR_OK) {
         return;
@@ -207,6 +211,8 @@ enum err backups_open(struct appliance *a, struct backups **out)
     backup_schedule_open(b);
     sweep(b, 0);
     backups_scan(a, &b->known);
+    backup_headers_read(a, &b->headers);
+    a->serve_holders = backup_holders_serve;
     b->scanned_ms = clock_mono_ms(a->clock);
     b->timer.data = b;
     (void)uv_timer_init(a->loop, &b->timer); /* neither fails for a new timer */
@@ -227,6 +233,8 @@ static void on_closed(uv_handle_t *handle)
     struct backups *b = handle->data;
     if (!b->busy) {
         backup_probe_close(b);
+        buf_drop(&b->headers.files);
+        buf_drop(&b->seen_headers.files);
         free(b);
     }
 }

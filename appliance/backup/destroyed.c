@@ -8,13 +8,16 @@
 #include <string.h>
 #include <sys/param.h>
 
+#include "command.pb-c.h"
+#include "keyring/store/purged.h"
+#include "keyring/store/query.h"
 #include "keyring/store/tombstones.h"
 #include "proto/stored/destroys.h"
 #include "proto/stored/kmip_state.h"
 #include "proto/module.h"
 #include "sks/blob.h"
 
-enum tombstone_kind { OF_OBJECT, OF_CREDENTIAL, OF_SIZE };
+enum tombstone_kind { OF_OBJECT, OF_CREDENTIAL, OF_SIZE, OF_PURGE };
 
 /* The zero id stands for every object that the keyring had (C_InitToken). */
 struct tombstone {
@@ -94,17 +97,30 @@ static enum err load_table(struct restore *x, const struct store_view *view, enu
     return e;
 }
 
+static enum err load_purge(void *arg, struct bytes key, const Ringkeep__PurgedRow *row)
+{
+    struct restore *x = arg;
+    struct tombstone *t = &x->destroyed[x->destroyed_count++];
+    REQUIRE(key.size == 2 * (size_t)ID_SIZE, ERR_CORRUPT);
+    *t = (struct tombstone){ .kind = OF_PURGE, .handle = row->number };
+    memcpy(t->object_id, key.data + ID_SIZE, ID_SIZE);
+    x->max_used_handle = MAX(x->max_used_handle, row->number);
+    return ERR_OK;
+}
+
 enum err restore_destroyed_load(struct restore *x)
 {
     STORE_VIEW_SCOPED *view = NULL;
     TRY(store_view_open(x->b->a->store, &view));
-    const uint64_t count = store_count(view, STORE_DESTROYED) + store_count(view, STORE_REVOKED);
+    const uint64_t count = store_count(view, STORE_DESTROYED) + store_count(view, STORE_REVOKED) +
+                           store_count(view, STORE_PURGED);
     x->destroyed = calloc((size_t)count + 1, sizeof *x->destroyed);
     if (x->destroyed == NULL) {
         return ERR_NOMEM;
     }
     TRY(load_table(x, view, STORE_DESTROYED));
     TRY(load_table(x, view, STORE_REVOKED));
+    TRY(query_each_purged(view, bytes_of(x->source_id, ID_SIZE), load_purge, x));
     qsort(x->destroyed, x->destroyed_count, sizeof *x->destroyed, order);
     return ERR_OK;
 }
@@ -152,6 +168,12 @@ bool restore_is_destroyed(const struct restore *x, const uint8_t object_id[ID_SI
     /* An export has no tombstones to show whether it predates a C_InitToken, so ignore those. */
     return find(x, OF_OBJECT, object_id) != NULL ||
            (x->kind != RESTORE_MIGRATION && find(x, OF_OBJECT, all) != NULL);
+}
+
+bool restore_omits_purged(const struct restore *x, const struct blob_header *h, uint64_t order)
+{
+    const struct tombstone *t = find(x, OF_PURGE, purged_id_of(h));
+    return !x->with_purged && t != NULL && order < t->handle;
 }
 
 bool restore_has_tombstone(const void *restore, const uint8_t object_id[ID_SIZE])
@@ -205,6 +227,9 @@ enum restore_omission restore_omission_of(const struct restore *x,
     const struct tombstone *revoked = find(x, OF_CREDENTIAL, h->object_id);
     if (revoked != NULL && handle <= revoked->handle) { /* a higher handle was created later */
         return OMIT_REVOKED;
+    }
+    if (restore_omits_purged(x, h, handle)) {
+        return OMIT_PURGED;
     }
     /* In a migration, a higher handle means that the other cluster created the object again. */
     const struct tombstone *own = find(x, OF_OBJECT, h->object_id);

@@ -53,6 +53,16 @@ struct backup_schedule {
     uint64_t steady_at_ms; /* no file expires by age before this time */
 };
 
+/* This cluster's backups in the directory, the latest name first: holders.c. */
+struct backup_headers {
+    struct buf files;
+    bool complete;
+};
+void backup_headers_read(const struct appliance *a, struct backup_headers *out); /* blocks */
+enum err backup_holders_serve(struct appliance *a,
+                              const struct Ringkeep__PurgeSpan *q,
+                              struct buf *out) MUST_USE;
+
 struct admin_request;
 struct command_record;
 struct backups {
@@ -76,6 +86,7 @@ struct backups {
     bool scanning, stale;      /* a scan is running; the directory changed during it */
     bool sweeps;               /* the scan also deletes abandoned files */
     struct backups_known seen; /* owned by the directory thread during a scan */
+    struct backup_headers headers, seen_headers; /* likewise */
     struct backup_probe *probe;
 
     bool restart_pending; /* a restore failed, so the daemon is about to restart */

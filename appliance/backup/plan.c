@@ -44,6 +44,7 @@ enum err restore_plan_add(const struct restore_plan *p,
     }
     TRY(add_object(side, (struct plan_object){
                              .size = o->blob.size,
+                             .purged = o->purged,
                              .names = restore_select_object(p->names, item, o->attributes) }));
     if (o->value.size > 0) {
         TRY(buf_append(&item->value, o->value, LIMIT_BLOB));
@@ -97,15 +98,36 @@ static uint64_t names_of(const struct restore_plan *p, const struct copy_step *s
     return names;
 }
 
+/* A key's records and certificates share the fate of its secrets, because their ids can recur. */
+static void spread_purge(const struct plan_side *side, const struct inventory_item *head)
+{
+    bool has_key = false, all_purged = true;
+    for (const struct inventory_item *i = head; i != NULL; i = i->next) {
+        has_key = has_key || inventory_is_key(i);
+        all_purged = all_purged && (!inventory_is_key(i) || plan_object_of(side, i)->purged);
+    }
+    for (const struct inventory_item *i = head; has_key && i != NULL; i = i->next) {
+        struct plan_object *o = plan_object_of(side, i);
+        o->purged = all_purged || (o->purged && !stored_is_record(i->kind));
+    }
+}
+
 enum err restore_plan_make(struct restore_plan *p)
 {
     struct inventory *backup = &p->backup.inventory;
     TRY(complete_live(p));
     restore_select_keys(p);
     for (struct inventory_item *item = backup->item; item < backup->item + backup->count; item++) {
-        if (plan_object_of(&p->backup, item)->names == 0) {
+        if (item->head == item) {
+            spread_purge(&p->backup, item);
+        }
+    }
+    for (struct inventory_item *item = backup->item; item < backup->item + backup->count; item++) {
+        const struct plan_object *o = plan_object_of(&p->backup, item);
+        if (o->names == 0 || o->purged) {
             item->marks |= INVENTORY_UNSELECTED;
         }
+        p->purged |= o->purged ? o->names : 0;
     }
     p->copy.operation = STORED_RESTORE;
     p->copy.source = backup;
@@ -121,6 +143,8 @@ enum err restore_plan_make(struct restore_plan *p)
             p->credentials += s->number;
         }
     }
+    p->purged &= p->names != NULL ? ~p->effective : 0;
+    p->effective |= p->purged;
     return ERR_OK;
 }
 
@@ -241,11 +265,30 @@ static void report_step(struct restore_report *r, const struct copy_step *s)
     }
 }
 
+/* It fails the command only if a --key has brought nothing back. */
+static void report_purged(const struct restore_plan *p,
+                          struct restore_report *problems,
+                          struct restore_report *notes)
+{
+    for (size_t i = 0; i < p->backup.inventory.count; i++) {
+        const struct inventory_item *item = &p->backup.inventory.item[i];
+        const struct plan_object *o = plan_object_of(&p->backup, item),
+                                 *head = plan_object_of(&p->backup, item->head);
+        const bool goes_with_head = item != item->head && head->purged && head->names != 0;
+        if (o->purged && o->names != 0 && !goes_with_head) {
+            restore_report_add((o->names & p->purged) != 0 ? problems : notes,
+                               "left out '%.255s', which was purged (see --with-purged)",
+                               item->name);
+        }
+    }
+}
+
 void restore_plan_report(const struct restore_plan *p,
                          struct restore_report *problems,
                          struct restore_report *notes)
 {
     bool has_states = false;
+    report_purged(p, problems, notes);
     COPY_EACH_STEP (&p->copy, s) {
         if (s->action == COPY_REPORT) {
             report_step(s->problem ? problems : notes, s);

@@ -14,6 +14,7 @@ struct plan_object {
     size_t size;     /* of that blob */
     uint32_t failed; /* attempts at its authorization data */
     bool awaited;    /* the current pass over the file loads the blob */
+    bool purged;     /* by command, so it is left out */
     uint64_t names;  /* a bit for each --key name that selects this object */
     const struct copy_step *step; /* its STORE or RENAME, or NULL */
 };
@@ -28,6 +29,7 @@ struct restore_plan {
     struct plan_side live; /* the caller adds only the objects whose blobs the backup lacks */
     struct copy_plan copy;
     uint64_t effective;   /* a bit for each name that selects something to restore */
+    uint64_t purged;      /* and for each that selects only what was purged */
     uint64_t credentials; /* number of revoked credentials left out */
 };
 void restore_plan_drop(struct restore_plan *p);
@@ -36,6 +38,7 @@ void restore_plan_drop(struct restore_plan *p);
 struct plan_inspected {
     const uint8_t *id;
     uint64_t handle;
+    bool purged;
     struct bytes blob, attributes, value, tag;
 };
 enum err restore_plan_add(const struct restore_plan *p,

@@ -9,6 +9,7 @@
 #include <string.h>
 
 #include "appliance/limits.h"
+#include "keyring/store/deleted.h"
 #include "keyring/store/query.h"
 #include "proto/transaction.h"
 #include "proto/version.h"
@@ -38,12 +39,15 @@ enum err restore_take_blob(struct restore *x, struct bytes blob)
 enum err restore_load_row(struct restore *x, const struct Ringkeep__RestoredRow *row)
 {
     ROW_SCOPED Ringkeep__ObjectRow *object = NULL;
+    struct blob_header h;
     memcpy(x->reseal.id, row->key.data + ID_SIZE, ID_SIZE);
     if (rows_unpack(STORE_OBJECTS, wire_bytes(row->value), &object) != ERR_OK) {
         return ERR_DATA_INVALID;
     }
     x->reseal.handle = object->handle;
     x->reseal.failed = object->failed;
+    x->reseal.purged = blob_parse(wire_bytes(object->blob), &h) == ERR_OK &&
+                       restore_omits_purged(x, &h, deleted_order_of(object));
     return restore_take_blob(x, wire_bytes(object->blob));
 }
 
@@ -129,6 +133,7 @@ static void on_inspected(void *arg, enum err e, const struct core_reply *reply)
     }
     struct plan_inspected o = { .id = x->reseal.id,
                                 .handle = x->reseal.handle,
+                                .purged = x->reseal.purged && side == &x->plan.backup,
                                 .blob = buf_bytes(&x->reseal.blob) };
     if (e == ERR_OK) {
         o.attributes = reply->section[CORE_OUT(RESTORE_INSPECT, attributes)];

@@ -70,6 +70,7 @@ struct restore_reseal {
     struct buf blob;
     uint64_t handle; /* handle of the live object that is read or replaced, or 0 */
     uint32_t failed;
+    bool purged; /* the backup's object must be left out */
     uint64_t restored;
     uint64_t revoked; /* KMIP states of a copy that got a revocation */
     struct buf state; /* the current one of those, or a marker */
@@ -80,6 +81,7 @@ struct restore_reseal {
 enum restore_omission {
     OMIT_NOTHING,
     OMIT_DESTROYED,
+    OMIT_PURGED,
     OMIT_REVOKED,
     OMIT_UNCERTAIN, /* only the KRCO's login can tell whether it is a revoked credential */
     OMIT_KMIP,      /* a revoked KMIP object, whose state only the KRCO's login can change */
@@ -127,7 +129,7 @@ struct restore {
     bool omitted_public; /* a destroyed public object, such as a certificate, was left out */
     bool file_ended;
     uint64_t waiting; /* objects staged in the store for this keyring, by any restore */
-    bool with_destroyed;
+    bool with_destroyed, with_purged;
     struct tombstone *destroyed; /* the keyring's tombstones; NULL until loaded */
     size_t destroyed_count;
     uint64_t last_revocation; /* the highest position among the file's revoked credentials */
@@ -228,6 +230,8 @@ enum err restore_destroyed_load(struct restore *x) MUST_USE;
 /* Cancels a tombstone that the file also has, because the file's objects are newer than it. */
 void restore_destroyed_cancel(struct restore *x, struct bytes key);
 bool restore_is_destroyed(const struct restore *x, const uint8_t object_id[ID_SIZE]);
+/* Whether an object of the file was purged by command, unless the restore asks for those. */
+bool restore_omits_purged(const struct restore *x, const struct blob_header *h, uint64_t order);
 enum restore_omission restore_omission_of(const struct restore *x,
                                           const struct blob_header *h,
                                           uint64_t handle);

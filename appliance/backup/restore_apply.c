@@ -53,8 +53,9 @@ static bool keeps_object(struct restore *x, const struct backup_row *row)
     if (blob_parse(wire_bytes(object->blob), &h) == ERR_OK) {
         why = restore_omission_of(x, &h, deleted_order_of(object));
     }
-    if (x->omitted[why]++ < IDS_SHOWN && (why == OMIT_DESTROYED || why == OMIT_UNCERTAIN ||
-                                          why == OMIT_KMIP || why == OMIT_DISABLED)) {
+    if (x->omitted[why]++ < IDS_SHOWN &&
+        (why == OMIT_DESTROYED || why == OMIT_UNCERTAIN || why == OMIT_KMIP ||
+         why == OMIT_DISABLED || why == OMIT_PURGED)) {
         restore_report_add(&x->omitted_ids, "left out %s", hex_from(bytes_of(id, ID_SIZE), hex));
     }
     if (why == OMIT_DESTROYED && h.kind == BLOB_PUBLIC) {
@@ -583,6 +584,11 @@ static void report_omissions(const struct restore *x, struct restore_report *r)
                 : "objects destroyed since the backup were not restored (see --with-destroyed)",
             (unsigned long long)x->omitted[OMIT_DESTROYED]);
     }
+    if (x->omitted[OMIT_PURGED] > 0) {
+        restore_report_add(r, "purged objects were not restored%s: %llu",
+                           imported ? "" : " (see --with-purged)",
+                           (unsigned long long)x->omitted[OMIT_PURGED]);
+    }
     if (!imported && x->keyring->deleted_count > 0) {
         restore_report_add(r,
                            "objects in their grace period, which only %sa restore of the cluster "
@@ -769,6 +775,7 @@ enum err restore_take_record(struct restore *x, struct bytes record)
 enum err restore_feed(struct restore *x, const char *label)
 {
     x->with_destroyed = admin_argument(x->request, "with_destroyed") != NULL;
+    x->with_purged = admin_argument(x->request, "with_purged") != NULL;
     if (x->kind != RESTORE_COPY) {
         memcpy(x->source_id, x->keyring->keyring_id.data, ID_SIZE);
     }

@@ -7,6 +7,7 @@
 #include "appliance/limits.h"
 #include "appliance/request/create.h"
 #include "proto/key/container.h"
+#include "proto/version.h"
 #include "sks/blob.h"
 
 #include <client.pb-c.h>
@@ -179,7 +180,8 @@ static void on_checked(struct request *r, enum err e, const struct core_reply *c
 {
     const struct create_op *op = r->state;
     Ringkeep__ObjectsPurge m = RINGKEEP__OBJECTS_PURGE__INIT;
-    uint64_t number = ((const Ringkeep__Purge *)r->message)->number;
+    const Ringkeep__Purge *asked = r->message;
+    uint64_t number = asked->number;
     (void)core;
     if (!request_require(r, e)) {
         return;
@@ -188,13 +190,17 @@ static void on_checked(struct request *r, enum err e, const struct core_reply *c
     m.n_numbers = 1;
     m.numbers = &number;
     m.now = 1;
+    m.has_lineage = asked->has_lineage && cluster_version(r->a->cluster) >= COMMAND_WITH_PURGES;
+    m.lineage = asked->lineage;
     request_propose(r, &op->origin, RINGKEEP__COMMAND__OP_OBJECTS_PURGE, &m, op_create_outcome);
 }
 
 void op_purge(struct request *r)
 {
     const Ringkeep__Purge *m = r->message;
-    const struct core_request q = { .command = CORE_PURGE_CHECK };
+    /* A secure channel seals the core's call, and its names are never logged. */
+    const struct core_request q = { .command = CORE_PURGE_CHECK,
+                                    .number = m->has_lineage && !m->has_stc ? 1 : 0 };
     if (request_state(r, sizeof(struct create_op), op_create_drop) != NULL) {
         ask_core(r, (struct target){ m->number, wire_bytes(m->object_id), m->write }, q,
                  on_checked);

@@ -11,6 +11,7 @@
 
 #include "appliance/object/authorize.h"
 #include "appliance/object/filter.h"
+#include "appliance/object/find_purged.h"
 #include "appliance/object/find_tombstones.h"
 #include "appliance/state/catalogue.h"
 #include "appliance/request/current.h"
@@ -762,6 +763,10 @@ void op_find(struct request *r)
     bool indexed = true;
     if (((const Ringkeep__Find *)r->message)->has_tombstone_ids) {
         find_tombstones(r);
+        return;
+    }
+    if (((const Ringkeep__Find *)r->message)->has_purged_id) {
+        find_purged(r);
         return;
     }
     enum err e = find_filter_parse(r, &filter);

@@ -10,6 +10,7 @@
 #include "base/shell_word.h"
 #include "cli/internal.h"
 #include "cli/audit/heads.h"
+#include "cli/audit/receipt.h"
 #include "cli/audit/source.h"
 #include "proto/audit/order.h"
 
@@ -200,17 +201,17 @@ static enum err read_heads(struct cli *s, struct proving *p)
     return ERR_OK;
 }
 
-static enum err prove(struct cli *s, struct proving *p)
+static enum err prove(struct cli *s, struct proving *p, const char *member)
 {
     AUDIT_SOURCE_SCOPED from = { .s = s, .in = s->options.in };
     TRY(read_heads(s, p));
-    if (s->argument_count > 1) {
-        const struct audit_known_head *h = audit_heads_named(p->heads[0], s->argument[1]);
+    if (member != NULL) {
+        const struct audit_known_head *h = audit_heads_named(p->heads[0], member);
         if (h == NULL) {
             return cli_error(
                 s, ERR_NOTFOUND,
                 "the heads contain no member '%s': see ringkeep audit heads, or give --heads",
-                s->argument[1]);
+                member);
         }
         p->core = h->core;
         from.member = h->member;
@@ -247,7 +248,14 @@ static enum err prove(struct cli *s, struct proving *p)
 enum err cli_audit_prove(struct cli *s)
 {
     const bool consistency = strcmp(s->argument[0], "consistency") == 0;
-    const uint64_t wanted = decimal_lenient_or(s->argument[0], UINT64_MAX, 0);
+    uint64_t wanted = decimal_lenient_or(s->argument[0], UINT64_MAX, 0);
+    const char *member = s->argument_count > 1 ? s->argument[1] : NULL;
+    struct audit_receipt receipt;
+    if (bytes_start_with(bytes_of_text(s->argument[0]), AUDIT_RECEIPT_PREFIX)) {
+        TRY(audit_receipt_find(s, s->argument[0] + strlen(AUDIT_RECEIPT_PREFIX), &receipt));
+        wanted = receipt.number;
+        member = receipt.member;
+    }
     if (!consistency && wanted == 0) {
         return cli_error(s, ERR_USAGE,
                          "'%s' is not a record number: 'ringkeep audit search' shows it as n",
@@ -258,7 +266,7 @@ enum err cli_audit_prove(struct cli *s)
         return ERR_NOMEM;
     }
     p->wanted = wanted;
-    enum err e = prove(s, p);
+    enum err e = prove(s, p, member);
     if (e == ERR_OK && s->options.out != NULL) {
         e = cli_file_write(s, s->options.out, buf_bytes(&p->out), 0644, false);
     } else if (e == ERR_OK) {

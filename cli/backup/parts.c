@@ -326,6 +326,7 @@ static enum err upload_and_open(struct cli *s,
         cli_request_text(&l, "keyring", s->options.keyring);
         cli_request_text(&l, "label", s->options.label);
         cli_request_text(&l, "with_destroyed", s->options.with_destroyed ? "yes" : NULL);
+        cli_request_text(&l, "with_purged", s->options.with_purged ? "yes" : NULL);
         cli_request_text(&l, "drill", o->drill ? "yes" : NULL);
         e = admin_socket_ask_at(s, listener.fd, &l.m, &r);
     }

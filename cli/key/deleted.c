@@ -12,6 +12,7 @@
 #include "cli/key/signs.h"
 #include "cli/key/template.h"
 #include "client/ha/undelete.h"
+#include "client/transit/purge_report.h"
 #include "proto/policy.h"
 
 static void advise(struct cli *s, const struct record_store *store, const char *key)
@@ -164,10 +165,41 @@ static void print_names(struct cli *s, const char *verb, const json_t *rows)
     }
 }
 
+static void print_backups(struct cli *s, const json_t *report)
+{
+    const json_t *members = json_object_get(report, "members");
+    for (size_t i = 0; i < json_array_size(members); i++) {
+        const json_t *m = json_array_get(members, i), *names = json_object_get(m, "backups");
+        const char *member = format_field(m, "member"), *keyring = format_field(m, "keyring");
+        const char *of = keyring[0] != '\0' ? " of " : "";
+        for (size_t n = 0; n < json_array_size(names); n++) {
+            cli_remark(s, "member %s%s%s has the backup %s", member, of, keyring,
+                       json_string_value(json_array_get(names, n)));
+        }
+        if (json_object_get(m, "unknown") != NULL) {
+            cli_warning(s, "the backups of member %s%s%s are unknown: it %s", member, of, keyring,
+                        format_field(m, "unknown"));
+        }
+    }
+    if (report != NULL) {
+        cli_remark(s, "%s", format_field(report, "summary"));
+        cli_note(s, PURGE_REPORT_LIMITS);
+    }
+}
+
+static enum err print_purged(struct cli *s, json_t *result)
+{
+    const json_t *report = json_object_get(result, "purge");
+    print_backups(s, report);
+    output_text(s, "purged %s\n", format_field(report, "purged"));
+    return ERR_OK;
+}
+
 static enum err print_done(struct cli *s, json_t *result)
 {
     print_names(s, command_is(s->command, "key purge") ? "purged" : "undeleted",
                 json_object_get(result, "rows"));
+    print_backups(s, json_object_get(result, "purge"));
     return output_ok(s);
 }
 
@@ -209,7 +241,53 @@ static bool proceeds(const struct key_copy *k,
                          purges ? "purge" : "undelete", json_array_size(rows));
 }
 
-static enum err perform(struct key_copy *k, enum action action, struct bytes names, json_t *rows)
+/* The purge has succeeded, whatever becomes of its report. Of several keys, the report covers the
+ * one that was created first. */
+static void report_purge(struct cli *s,
+                         const struct record_store *store,
+                         const struct ha_undeletion *x,
+                         json_t **out)
+{
+    const struct undeletion *u = x->first != NULL ? x->first : x->at;
+    const struct inventory_item *first = NULL;
+    uint64_t handle = UINT64_MAX;
+    DELETED_EACH (&u->set, item) {
+        const struct deleted_object *o = deleted_of(&u->set, item);
+        if (o->selected && o->handle < handle) {
+            first = item->head;
+            handle = o->handle;
+        }
+    }
+    if (first != NULL && purge_report_read(store, first->id, out) != ERR_OK) {
+        cli_warning(s, "it is not known which backups hold the key: ask again with 'ringkeep key "
+                       "deleted' and its name or id");
+    }
+}
+
+/* `key deleted KEYRING KEY`. A named key is found by its name, through the id of its record. */
+static enum err ask_again(struct cli *s)
+{
+    uint8_t keyring_id[ID_SIZE], id[ID_SIZE];
+    CLIENT_SCOPED *c = NULL;
+    json_t *report = NULL;
+    TRY(key_use_keyring(s, &c, keyring_id));
+    const struct record_store store = { c, keyring_id };
+    record_id_of_key(s->argument[1], id);
+    enum err e = purge_report_read(&store, id, &report);
+    if (e == ERR_NOTFOUND && hex_to(s->argument[1], id, ID_SIZE) == ERR_OK) {
+        e = purge_report_read(&store, id, &report);
+    }
+    if (e == ERR_NOTFOUND) {
+        return cli_error(s, e,
+                         "the cluster remembers no purge of this key: give an ordinary key by its "
+                         "object id, or omit the key to list those in their grace period");
+    }
+    TRY(cli_checked(s, e));
+    return output_layout(s, json_pack("{so}", "purge", report), print_purged);
+}
+
+static enum err perform(
+    struct key_copy *k, enum action action, struct bytes names, json_t *rows, json_t **report)
 {
     uint8_t id[ID_SIZE];
     CLIENT_SCOPED *c = NULL;
@@ -232,25 +310,29 @@ static enum err perform(struct key_copy *k, enum action action, struct bytes nam
         }
         e = ha_undeletion_run(&x);
     }
+    if (e == ERR_OK && action == ACTION_PURGE) {
+        report_purge(s, &request.store, &x, report);
+    }
     return cli_checked(s, e);
 }
 
 static enum err run(struct cli *s, enum action action, struct bytes names)
 {
-    json_auto_t *rows = json_array();
+    json_auto_t *rows = json_array(), *report = NULL;
     KEY_COPY_SCOPED k;
     key_copy_init(&k, s, STORED_RESTORE);
-    TRY(perform(&k, action, names, rows));
+    TRY(perform(&k, action, names, rows, &report));
     if (action != ACTION_LIST && s->options.dry_run) {
         return ERR_OK;
     }
-    return output_layout(s, json_pack("{sOsO}", "rows", rows, "warnings", k.warnings),
-                         action == ACTION_LIST ? print_table : print_done);
+    return output_layout(
+        s, json_pack("{sOsOsO*}", "rows", rows, "warnings", k.warnings, "purge", report),
+        action == ACTION_LIST ? print_table : print_done);
 }
 
 enum err cli_key_deleted(struct cli *s)
 {
-    return run(s, ACTION_LIST, bytes_of(NULL, 0));
+    return s->argument_count > 1 ? ask_again(s) : run(s, ACTION_LIST, bytes_of(NULL, 0));
 }
 
 enum err cli_key_undelete(struct cli *s)

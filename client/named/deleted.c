@@ -7,6 +7,7 @@
 #include "client/route.h"
 #include "proto/key/pkcs11_numbers.h"
 #include "proto/key/template.h"
+#include "proto/stored/key_lineage.h"
 #include "proto/version.h"
 #include "proto/wire.h"
 
@@ -95,15 +96,45 @@ enum err named_deleted_return(const struct record_store *s,
         s, (struct client_request){ CLIENT_REQUEST(s->keyring_id, UNDELETE, m), .write = &write });
 }
 
+static enum err prepare_purge(struct client_call *call, void *arg)
+{
+    Ringkeep__Purge *m = arg;
+    m->has_lineage = m->lineage.len > 0 && call->first.conn->minor >= MINOR_OF_PURGES;
+    return ERR_OK;
+}
+
+static enum err purge(const struct record_store *s,
+                      const struct deleted_set *d,
+                      const struct inventory_item *item,
+                      struct bytes lineage)
+{
+    Ringkeep__Purge m = RINGKEEP__PURGE__INIT;
+    Ringkeep__Write write = RINGKEEP__WRITE__INIT;
+    m.lineage = wire_data(lineage);
+    m.number = deleted_of(d, item)->number;
+    m.object_id = wire_array(item->id, ID_SIZE);
+    m.write = &write;
+    return run_write(s, (struct client_request){ CLIENT_REQUEST(s->keyring_id, PURGE, m),
+                                                 .write = &write, .prepare = prepare_purge,
+                                                 .arg = &m });
+}
+
 enum err named_deleted_purge(const struct record_store *s,
                              const struct deleted_set *d,
                              const struct inventory_item *item)
 {
-    Ringkeep__Purge m = RINGKEEP__PURGE__INIT;
-    Ringkeep__Write write = RINGKEEP__WRITE__INIT;
-    m.number = deleted_of(d, item)->number;
-    m.object_id = wire_array(item->id, ID_SIZE);
-    m.write = &write;
-    return run_write(
-        s, (struct client_request){ CLIENT_REQUEST(s->keyring_id, PURGE, m), .write = &write });
+    return purge(s, d, item, bytes_of(NULL, 0));
+}
+
+enum err named_deleted_erase(const struct record_store *s,
+                             const struct deleted_set *d,
+                             const struct inventory_item *item)
+{
+    struct key_state k;
+    if (item->kind != STORED_KEY_STATE || key_state_decode(buf_bytes(&item->value), &k) != ERR_OK ||
+        k.oldest > k.latest) {
+        return named_deleted_purge(s, d, item);
+    }
+    const struct key_lineage lineage = key_lineage_of(&k);
+    return purge(s, d, item, bytes_of(&lineage, sizeof lineage));
 }

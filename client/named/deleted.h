@@ -24,5 +24,10 @@ enum err named_deleted_return(const struct record_store *s,
 enum err named_deleted_purge(const struct record_store *s,
                              const struct deleted_set *d,
                              const struct inventory_item *item) MUST_USE;
+/* The same for a purge by command, where a named key's record also stands for its trimmed versions.
+ */
+enum err named_deleted_erase(const struct record_store *s,
+                             const struct deleted_set *d,
+                             const struct inventory_item *item) MUST_USE;
 
 #endif

@@ -53,7 +53,7 @@ static enum err each_selected(struct undeletion *u, write_cb *write_one)
 
 static enum err purge_item(struct undeletion *u, const struct inventory_item *item)
 {
-    return named_deleted_purge(&u->store, &u->set, item);
+    return named_deleted_erase(&u->store, &u->set, item);
 }
 
 /* -- the record of a named key -- */
@@ -267,7 +267,7 @@ enum err undeletion_run(struct undeletion *u)
     }
     TRY(e);
     if (has_marker(u)) {
-        TRY(purge_item(u, u->head));
+        TRY(named_deleted_purge(&u->store, &u->set, u->head));
     }
     if (u->is_piecemeal) {
         return each_selected(u, check_companion);

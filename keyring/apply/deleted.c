@@ -14,6 +14,7 @@
 #include "keyring/store/last_use.h"
 #include "keyring/store/rollover.h"
 #include "proto/stored/destroys.h"
+#include "proto/stored/key_lineage.h"
 #include "sks/blob.h"
 
 static const struct bytes none;
@@ -255,6 +256,12 @@ enum err apply_objects_purge(struct apply *a, const struct Ringkeep__Command *c)
     ROW_SCOPED Ringkeep__KeyringRow *k = NULL;
     REQUIRE(apply_sized(m->keyring_id, ID_SIZE) && m->n_numbers <= LIMIT_PURGE_BATCH,
             ERR_MALFORMED);
+    struct key_state lineage;
+    const struct key_state *whole_key = m->has_lineage ? &lineage : NULL;
+    if (m->has_lineage) {
+        REQUIRE(m->n_numbers == 1, ERR_MALFORMED);
+        TRY(key_lineage_decode(wire_bytes(m->lineage), &lineage));
+    }
     TRY(rows_get_keyring(a->v, wire_bytes(m->keyring_id), &k));
     for (size_t i = 0; i < m->n_numbers; i++) {
         ROW_SCOPED Ringkeep__DeletedObjectRow *row = NULL;
@@ -263,6 +270,9 @@ enum err apply_objects_purge(struct apply *a, const struct Ringkeep__Command *c)
             continue;
         }
         TRY(e);
+        if (m->now) {
+            TRY(apply_purged_note(a, m->numbers[i], row->object, whole_key));
+        }
         TRY(erase(a, k, m->numbers[i], row));
         a->out->number++;
     }

@@ -125,11 +125,24 @@ enum err apply_tombstone_restore(struct apply *a,
 enum err apply_tombstone_cancel_restored(struct apply *a, struct bytes keyring_id) MUST_USE;
 /* Indexes the newest tombstones of an upgraded or restored cluster. */
 enum err apply_tombstone_index(struct apply *a) MUST_USE;
-/* Notes whether the key that is stored with this header is disabled or decrypt-only. */
+/* What was purged by command. Call apply_purged_note before the deleted object is erased, with the
+ * lineage if it is a named key's record, and apply_purged_stored for every object that is stored.
+ */
 struct blob_header;
+struct key_state;
+struct Ringkeep__PurgedRow;
+enum err apply_purged_note(struct apply *a,
+                           uint64_t number,
+                           const struct Ringkeep__ObjectRow *object,
+                           const struct key_state *lineage) MUST_USE;
+enum err apply_purged_stored(struct apply *a, const struct blob_header *h) MUST_USE;
+enum err apply_purged_restored(struct apply *a, struct bytes keyring_id) MUST_USE;
+enum err apply_purged_put(struct apply *a,
+                          struct bytes key,
+                          const struct Ringkeep__PurgedRow *row) MUST_USE;
+/* Notes whether the key that is stored with this header is disabled or decrypt-only. */
 enum err apply_tombstone_use(struct apply *a, const struct blob_header *h) MUST_USE;
 /* Gives the absent versions of a named key the state that its record's blob shows. */
-struct key_state;
 enum err apply_tombstone_absent(struct apply *a,
                                 struct bytes record,
                                 const struct key_state *k) MUST_USE;

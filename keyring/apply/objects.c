@@ -215,6 +215,7 @@ static enum err write_object(struct apply *a,
     TRY(store_txn_put(a->t, STORE_HANDLES, rows_key_bytes(&handle_key),
                       wire_bytes(object->object_id)));
     TRY(apply_tombstone_cancel(a, &key, h.generation));
+    TRY(apply_purged_stored(a, &h));
     TRY(apply_tombstone_use(a, &h));
     TRY(apply_uses_begin(a, wire_bytes(keyring_id), handle, created));
     if (object->has_tags) {

@@ -133,6 +133,13 @@ static enum err restore_revoked(struct apply *a, struct bytes key, struct bytes 
     return restore_verbatim(a, STORE_REVOKED, key, value, write);
 }
 
+static enum err restore_purged(struct apply *a, struct bytes key, struct bytes value, bool write)
+{
+    ROW_SCOPED Ringkeep__PurgedRow *row = NULL;
+    TRY(rows_unpack(STORE_PURGED, value, &row));
+    return write ? apply_purged_put(a, key, row) : ERR_OK;
+}
+
 /* Restores a row of a table that needs extra validation or derived index rows. */
 typedef enum err (*restorer)(struct apply *a, struct bytes key, struct bytes value, bool write);
 static const restorer restorers[STORE_TABLES] = {
@@ -141,6 +148,7 @@ static const restorer restorers[STORE_TABLES] = {
     [STORE_SOFT_DELETED] = restore_soft_deleted,
     [STORE_KEYRINGS] = restore_keyring_row,
     [STORE_REVOKED] = restore_revoked,
+    [STORE_PURGED] = restore_purged,
 };
 
 /* Validates or writes a row. A row that cannot be unpacked is bad input, not a local failure. */
@@ -312,6 +320,7 @@ enum err apply_keyring_restore(struct apply *a, const struct Ringkeep__Command *
         TRY(write_keyring(a, &row));
     }
     TRY(apply_tombstone_cancel_restored(a, id));
+    TRY(apply_purged_restored(a, id));
     TRY(apply_uses_restored(a, id));
     if (c->keyring_restore->reassign) {
         TRY(apply_clients_reassign(a, id));

@@ -77,6 +77,13 @@ static enum err emit_affinity(struct walk *w, struct bytes key, const void *mess
     return emit(w, EXPORT_AFFINITY, key, &row);
 }
 
+static enum err emit_purged(struct walk *w, struct bytes key, const void *message)
+{
+    Ringkeep__PurgedRow row = *(const Ringkeep__PurgedRow *)message;
+    row.has_index = 0;
+    return emit(w, EXPORT_PURGED, key, &row);
+}
+
 /* Notes whether the object's keyring exists, since objects that await purging are not exported. */
 static enum err find_keyring(struct walk *w, struct bytes object_key)
 {
@@ -156,6 +163,7 @@ static enum err (*const filters[KINDS])(struct walk *w, struct bytes key, const 
     [EXPORT_KEYRING] = emit_keyring,
     [EXPORT_ASSIGNMENT] = emit_assignment,
     [EXPORT_DELETED_OBJECT] = emit_deleted_object,
+    [EXPORT_PURGED] = emit_purged,
 };
 
 static enum err export_row(struct walk *w, unsigned number, struct bytes key, struct bytes value)

@@ -54,8 +54,8 @@
  * Rows run across chunks: u8 table, u8 key size, u32 value size, key, value, as in the store
  * (proto/table/command.proto). Tables are in the order 1 cluster, 2 client, 3 assignment, 4
  * login, 5 affinity, 6 destroyed, 7 object, 8 soft-deleted keyring, 9 account role, 10 account,
- * 11 keyring, 12 revoked, 13 deleted object. The digest is the SHA-256 of all rows after the
- * first, the cluster's.
+ * 11 keyring, 12 revoked, 13 deleted object, 14 finding, 15 purged. The digest is the SHA-256 of
+ * all rows after the first, the cluster's.
  *
  * A restore requires an initialized core, its HSM SO, and the shares in a PIN envelope (command
  * 3, role 0) sealed to its AK. The core checks the shares against the manifest, opens the box,

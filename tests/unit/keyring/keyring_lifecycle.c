@@ -81,6 +81,16 @@ static void fill(void)
     DO(objects_create, 1, 5, 1);
     source.sample.edit = sample_with_destroyer;
     DO(object_destroy, 1, 5);
+    uint8_t purged[2 * ID_SIZE];
+    sample_id(purged, 'K', 1);
+    sample_id(purged + ID_SIZE, 'O', 9);
+    const struct rows_key order = rows_key_order(0, bytes_of(purged, sizeof purged));
+    cr_assert_eq(rows_put(source.txn, STORE_PURGED, bytes_of(purged, sizeof purged),
+                          &(Ringkeep__PurgedRow)RINGKEEP__PURGED_ROW__INIT),
+                 ERR_OK);
+    cr_assert_eq(
+        store_txn_put(source.txn, STORE_PURGED_ORDER, rows_key_bytes(&order), bytes_of("", 0)),
+        ERR_OK);
     DO(login_reserve, 1, 6, 1, 1);
     DO(login_resolve, 1, 6, 1, false);
     DO(old_logins_put, 1, 1);

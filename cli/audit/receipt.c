@@ -1,0 +1,56 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Searches the verified logs for a purge, which any member may have served. */
+#include "cli/audit/receipt.h"
+
+#include <string.h>
+
+#include "cli/audit/evidence.h"
+#include "cli/audit/names.h"
+#include "cli/audit/uses.h"
+#include "cli/format.h"
+
+struct search {
+    const char *key;
+    struct audit_name keyring;
+    json_t *purges;
+};
+
+static enum err on_record(void *arg, json_t *record)
+{
+    struct search *x = arg;
+    TRY(audit_name_learn(&x->keyring, record)); /* the keyring may have been deleted */
+    if (format_is(record, "what", "object purged") && format_is(record, "result", "OK") &&
+        (format_is(record, "object", x->key) || audit_uses_is_of_key(record, x->key, NULL))) {
+        REQUIRE(json_array_append(x->purges, record) == 0, ERR_NOMEM);
+    }
+    return ERR_OK;
+}
+
+enum err audit_receipt_find(struct cli *s, const char *key, struct audit_receipt *out)
+{
+    AUDIT_SOURCE_SCOPED from = { .s = s, .in = s->options.in };
+    json_auto_t *purges = json_array(), *gaps = json_array();
+    struct search x = { key, { .field = "keyring", .name = s->options.keyring }, purges };
+    const char *latest = "";
+    if (s->options.keyring == NULL || (from.in != NULL && strcmp(from.in, "-") == 0)) {
+        return cli_error(s, ERR_USAGE, "purged=KEY needs --keyring, and cannot read a pipe");
+    }
+    (void)!audit_name_ask(s, &x.keyring);
+    TRY(audit_evidence_read(&(struct audit_evidence){
+        .from = &from, .record = on_record, .arg = &x, .after = "", .gaps = gaps }));
+    for (size_t i = 0; i < json_array_size(purges); i++) {
+        const json_t *r = json_array_get(purges, i);
+        if ((audit_name_matches(&x.keyring, r) || format_is(r, "keyring", x.keyring.name)) &&
+            strcmp(format_field(r, "time"), latest) >= 0) {
+            latest = format_field(r, "time");
+            out->number = (uint64_t)json_integer_value(json_object_get(r, "n"));
+            (void)snprintf(out->member, sizeof out->member, "%s", format_field(r, "member"));
+        }
+    }
+    if (latest[0] == '\0') {
+        return cli_error(s, ERR_NOTFOUND,
+                         "the logs show no purge of this key: give an ordinary key by its object "
+                         "id, and check the logs with 'ringkeep audit verify'");
+    }
+    return ERR_OK;
+}
