@@ -243,6 +243,13 @@ static enum err attempt(struct named_change *x, struct named_key *k)
 {
     PLAN_SCOPED p = { .store = &x->store, .request = x->arg, .key = k };
     TRY(list_parts(&p));
+    if (p.request->keeps_disabled) {
+        struct restriction state;
+        TRY(named_restriction(&x->store, &k->shown, 0, &state));
+        if ((state.flags & RESTRICTION_DISABLED) != 0) {
+            return ERR_OK;
+        }
+    }
     TRY(choose_scope(&p));
     return transaction_run(&(struct transaction){ .store = x->store,
                                                   .build = build,
@@ -302,12 +309,12 @@ static enum err prepare_change(const struct record_store *s,
         return ERR_ROLE;
     }
     *out = named_restriction_change(*out, state, protection);
-    if (client_is_virtual(s->client, s->keyring_id)) {
+    REQUIRE(out->parts != 0 || out->state.use_counter != 0, ERR_USAGE);
+    if (client_is_virtual(s->client, s->keyring_id) && out->state.use_counter == 0) {
         out->state.use_counter = named_now_us();
         out->state.protection_counter = out->state.use_counter;
         out->state.recording_counter = out->state.use_counter;
     }
-    REQUIRE(out->parts != 0, ERR_USAGE);
     return ERR_OK;
 }
 

@@ -31,9 +31,11 @@ struct restrict_request {
     const uint8_t *object_id;
     struct restriction_change change;
     bool adopts; /* once the change is approved, an ordinary key first becomes a named key */
+    bool keeps_disabled; /* changes nothing in a keyring where the whole key is disabled */
 };
 /* Like ringkeep_named_restrict, or without a name like ringkeep_restrict. The state and the
- * protection are added to q.change, which may have the part RESTRICTION_RECORDED. */
+ * protection are added to q.change, which may have the part RESTRICTION_RECORDED, a counter for
+ * the use, or only a state to merge. */
 enum err named_restrict(const struct record_store *s,
                         struct restrict_request q,
                         enum ringkeep_key_state state,

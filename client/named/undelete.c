@@ -123,6 +123,32 @@ static enum err select_named(struct undeletion *u, const char *name)
     return ERR_OK;
 }
 
+/* A trimmed version 1 has the name of its key too, which may still exist. */
+static enum err select_by_name(struct undeletion *u, const char *name)
+{
+    BUF_SCOPED value = { 0 };
+    struct ringkeep_record record = { RECORD_SPACE_KEYS, name, 0 };
+    struct key_state live;
+    const enum err e = (enum err)ringkeep_record_get(u->store.client, u->store.keyring_id, &record,
+                                                     0, (struct ringkeep_data *)&value);
+    REQUIRE(e == ERR_OK || e == ERR_NOTFOUND, e);
+    const bool exists = e == ERR_OK && key_state_decode(buf_bytes(&value), &live) == ERR_OK;
+    const struct inventory_item *latest = NULL;
+    DELETED_EACH (&u->set, item) {
+        if (item->head == item && (item->kind == STORED_KEY_STATE || inventory_is_key(item)) &&
+            strcmp(item->name, name) == 0 && !(exists && deleted_version_in(&live, item) != 0)) {
+            latest = item;
+            if (u->purges) {
+                select_key(u, item);
+            }
+        }
+    }
+    if (latest != NULL) {
+        select_key(u, latest);
+    }
+    return ERR_OK;
+}
+
 /* -- conflicts with live objects -- */
 
 /* Deselects an object that is back already. A live record is newer than a deleted one. */
@@ -510,7 +536,11 @@ enum err undeletion_plan(struct undeletion *u, const char *name)
         }
         return ERR_OK;
     }
-    TRY(select_named(u, name));
+    if (u->by_name) {
+        TRY(select_by_name(u, name));
+    } else {
+        TRY(select_named(u, name));
+    }
     if (u->head == NULL || u->purges) {
         return ERR_OK;
     }

@@ -11,6 +11,7 @@
 struct undeletion {
     struct record_store store;
     bool purges;
+    bool by_name;       /* only whole keys of exactly this name: the latest, or for a purge all */
     const char *label;  /* the key's new label, or NULL */
     struct bytes names; /* a template with that label, and perhaps a new CKA_ID */
     void (*warn)(void *arg, const char *text);

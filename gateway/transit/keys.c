@@ -339,7 +339,7 @@ static enum err describe(struct call *c, const struct ringkeep_named *key)
     writer_format(w, "\"min_available_version\":%u,\"auto_rotate_period\":%llu,",
                   s->min_available_version, (unsigned long long)s->rotate_period_s);
     write_flag(w, "derived", key->derived);
-    write_flag(w, "soft_deleted", false);
+    write_flag(w, "soft_deleted", (can.flags & RESTRICTION_DISABLED) != 0 && !can.decrypts);
     write_flag(w, "exportable", false);
     write_flag(w, "allow_plaintext_backup", false);
     write_flag(w, "deletion_allowed", s->deletion_allowed);
@@ -380,7 +380,7 @@ enum err transit_key_missing(struct call *c)
                      c->argument[0]);
 }
 
-static enum err check_found(struct call *c, int e)
+enum err transit_key_found(struct call *c, int e)
 {
     if (e == ERR_NOTFOUND) {
         return call_fail(c, 400, "key not found: %s", c->argument[0]);
@@ -478,13 +478,13 @@ enum err transit_key_delete(struct call *c)
             c, 400, "deletion is not allowed for this key: set deletion_allowed at keys/%s/config",
             c->argument[0]);
     }
-    return check_found(c, e);
+    return transit_key_found(c, e);
 }
 
 enum err transit_key_rotate(struct call *c)
 {
     NAMED_SCOPED *key = NULL;
-    TRY(check_found(
+    TRY(transit_key_found(
         c, ringkeep_named_rotate(c->mount->client, c->mount->keyring_id, c->argument[0], 0, &key)));
     return describe(c, key);
 }
@@ -522,7 +522,7 @@ static enum err configure(struct call *c,
     const struct record_store store = { c->mount->client, c->mount->keyring_id };
     struct named_configuration q = { which, settings, .stops = &stops };
     TRY(call_check_fields(c));
-    TRY(check_found(c, named_configure(&store, c->argument[0], &q, &key)));
+    TRY(transit_key_found(c, named_configure(&store, c->argument[0], &q, &key)));
     TRY(named_stopped_read(&store, buf_bytes(&stops), &uses));
     named_stopped_each(&uses, buf_bytes(&stops), warn_of_client,
                        &(struct warned){ c, uses.caller });
@@ -538,7 +538,7 @@ static enum err bind_context(struct call *c, bool alone)
                       "adds a version: send it without other settings");
     }
     TRY(call_check_fields(c));
-    TRY(check_found(c, named_bind_context(&store, c->argument[0], &key)));
+    TRY(transit_key_found(c, named_bind_context(&store, c->argument[0], &key)));
     return describe(c, key);
 }
 

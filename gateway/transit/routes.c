@@ -140,7 +140,7 @@ static const struct field_rule create_fields[] = {
     KEY_NAME,
     { 0 },
 };
-static const struct field_rule rotate_fields[] = {
+static const struct field_rule name_fields[] = {
     KEY_NAME,
     { 0 },
 };
@@ -219,8 +219,16 @@ const struct route transit_routes[] = {
     { "keys/+", "key-create", transit_key_create, ACL_UPDATE, ROUTE_CREATES | ROUTE_CHANGES, 0,
       .fields = create_fields },
     { "keys/+", "key-delete", transit_key_delete, ACL_DELETE, ROUTE_CHANGES, 0, NO_FIELDS },
+    { "keys/+/soft-delete", "key-disable", transit_key_disable, ACL_DELETE, ROUTE_CHANGES, 0,
+      .fields = name_fields },
+    { "keys/+/soft-delete-restore", "key-enable", transit_key_enable, ACL_UPDATE,
+      ROUTE_CHANGES | ROUTE_SUDO, 0, .fields = name_fields },
+    { "keys/+/undelete", "key-undelete", transit_key_undelete, ACL_UPDATE, ROUTE_CHANGES, 0,
+      .fields = name_fields },
+    { "keys/+/purge", "key-purge", transit_key_purge, ACL_UPDATE, ROUTE_CHANGES | ROUTE_SUDO, 0,
+      .fields = name_fields },
     { "keys/+/rotate", "key-rotate", transit_key_rotate, ACL_UPDATE, ROUTE_CHANGES, 0,
-      .fields = rotate_fields },
+      .fields = name_fields },
     { "keys/+/config", "key-config", transit_key_configure, ACL_UPDATE, ROUTE_CHANGES, 0,
       .fields = config_fields },
     { "keys/+/trim", "key-trim", transit_key_trim, ACL_UPDATE, ROUTE_CHANGES, 0,

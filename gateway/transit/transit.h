@@ -28,6 +28,10 @@ enum err transit_key_list(struct call *c);
 enum err transit_key_read(struct call *c);
 enum err transit_key_create(struct call *c);
 enum err transit_key_delete(struct call *c);
+enum err transit_key_disable(struct call *c);
+enum err transit_key_enable(struct call *c);
+enum err transit_key_undelete(struct call *c);
+enum err transit_key_purge(struct call *c);
 enum err transit_key_rotate(struct call *c);
 enum err transit_key_configure(struct call *c);
 enum err transit_key_trim(struct call *c);
@@ -95,6 +99,8 @@ enum err transit_unwrapping(struct call *c,
                             struct unwrapping *out) MUST_USE;
 
 enum err transit_key_missing(struct call *c);
+/* Returns e, and words the failure if that is ERR_NOTFOUND. */
+enum err transit_key_found(struct call *c, int e) MUST_USE;
 
 /* Parses the body into c->fields by the route's table. */
 enum err transit_read_fields(struct call *c) MUST_USE;
