@@ -8,6 +8,7 @@
 # shellcheck source=tests/lib/ha.sh
 . "$here/tests/lib/ha.sh"
 
+export WITH_PURGED=yes # these tests lose keys by purging them
 returns_up() { # demo and origin share a domain, and demo has a grace period
     backups_up && domain_keyring origin && destroy_keyring && domain_keyring demo key_grace_days=7
 }

@@ -10,7 +10,7 @@ backups_up() {
 }
 backup() { admin m1 backup create --out "$1"; }
 restore() { # restore FILE [OPTION...]
-    admin m1 backup restore "$@" --keyring "${KEYRING:-demo}" --share shares/share-1.txt --so-pin-file "$(pin so-m1)" \
+    admin m1 backup restore "$@" ${WITH_PURGED:+--with-purged} --keyring "${KEYRING:-demo}" --share shares/share-1.txt --so-pin-file "$(pin so-m1)" \
         --co-pin-file "$(pin co)" --pin-file "$(pin demo)"
 }
 destroy_keyring() { erase_keyring "${KEYRING:-demo}"; }

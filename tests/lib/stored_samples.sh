@@ -103,6 +103,8 @@ make_MOUNT() { api sys/auth/team/a '{"type": "approle"}' && api auth/team/a/role
 use_MOUNT() { reads auth/team/a/role/shop/role-id team-role; }
 make_ISSUER_KEYS() { stored put gateway/issuer-keys sample; }
 use_ISSUER_KEYS() { stored get gateway/issuer-keys sample; }
+make_SOFT_DELETION() { stored put gateway/soft-delete sample; }
+use_SOFT_DELETION() { stored get gateway/soft-delete sample; }
 
 make_HA_TOMBSTONE() {
     as_user key create demo --type aes:256 --label doomed && as_user key destroy demo doomed && stored kinds | grep '^HA_TOMBSTONE ' >tombstone

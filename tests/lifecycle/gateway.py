@@ -23,10 +23,11 @@ class Gateway:
         self.connection = http.client.HTTPSConnection("127.0.0.1", BASE + 1797, timeout=CALL_SECONDS, context=tls)
         eventually("the gateway starts", lambda: self.request("sys/health?strict=true"))
 
-    def request(self, path, body=None, token=None, refusal=None):
+    def request(self, path, body=None, token=None, refusal=None, method=None):
         """Returns the response's fields, or None for the status `refusal`."""
         try:
-            self.connection.request("GET" if body is None else "PUT", f"/v1/{path}", None if body is None else json.dumps(body),
+            self.connection.request(method or ("GET" if body is None else "PUT"), f"/v1/{path}",
+                                    None if body is None else json.dumps(body),
                                     {"X-Vault-Token": token or self.root_token})
             response = self.connection.getresponse()
             text = response.read().decode()

@@ -114,6 +114,12 @@ def gateway_settings(w):
     return check
 
 
+@sample("SOFT_DELETION")
+def soft_deleted_key(w):
+    w.gateway.write("transit/keys/suspended")
+    w.gateway.request("transit/keys/suspended/soft-delete", method="DELETE", refusal=400)  # below cluster version 11
+
+
 @sample("MOUNT", "ISSUER_KEYS")
 def login_method(w):
     w.gateway.write("sys/auth/ci/jobs", type="jwt")

@@ -143,7 +143,7 @@ last_log() { awk 'END { print $2 }' "$here/tests/vectors/$1/logs.sha256"; }
 restore_named_key() {
     as_user key config demo files --deletion allow && as_user key destroy demo files && as_user key purge demo files --confirm files &&
         admin m1 backup restore "$made/all.rkbackup" "${shares[@]}" --so-pin-file "$(pin so-m1)" "${co[@]}" \
-            --pin-file "$(pin demo)" --keyring demo --key files --key orders && use_named_key && kmip_object revoked
+            --pin-file "$(pin demo)" --keyring demo --key files --key orders --with-purged && use_named_key && kmip_object revoked
 }
 since_55745ca() {
     t "$1: its recorded Raft logs are unchanged" same_logs "$1"
