@@ -257,7 +257,7 @@ enum err apply_objects_purge(struct apply *a, const struct Ringkeep__Command *c)
     REQUIRE(apply_sized(m->keyring_id, ID_SIZE) && m->n_numbers <= LIMIT_PURGE_BATCH,
             ERR_MALFORMED);
     struct key_state lineage;
-    const struct key_state *whole_key = m->has_lineage ? &lineage : NULL;
+    const struct key_state *named_key = m->has_lineage ? &lineage : NULL;
     if (m->has_lineage) {
         REQUIRE(m->n_numbers == 1, ERR_MALFORMED);
         TRY(key_lineage_decode(wire_bytes(m->lineage), &lineage));
@@ -271,7 +271,7 @@ enum err apply_objects_purge(struct apply *a, const struct Ringkeep__Command *c)
         }
         TRY(e);
         if (m->now) {
-            TRY(apply_purged_note(a, m->numbers[i], row->object, whole_key));
+            TRY(apply_purged_note(a, m->numbers[i], row->object, named_key));
         }
         TRY(erase(a, k, m->numbers[i], row));
         a->out->number++;

@@ -35,7 +35,7 @@ t "it does not count, and a kept one has no date" report gone '.in_backups and .
 t "an ordinary key is asked for by its id" report "$plain" .in_backups
 t "the kept backup is deleted" admin m1 backup delete "$kept" --confirm "$kept"
 dated() { report gone '((.retained_until | fromdate) - now) / 86400 | round == 14'; }
-t "the scheduled one ends after 14 days" wait_ok 10 "the directory's scan" dated
+t "the scheduled one ends after 14 days" retry_ok 10 "the directory's scan" dated
 t "the receipt is written" admin m1 audit prove purged=gone --keyring demo --out receipt
 t "it names the key" grep '"object purged".* name=gone"' receipt
 t "it verifies" eval 'admin m1 --json audit heads >heads.json && admin m1 audit prove purged=gone --keyring demo --heads heads.json --out receipt &&
@@ -45,15 +45,15 @@ t "a key that was only destroyed has none" refused_text 5 'the logs show no purg
 
 # -- restores -------------------------------------------------------------------------------------
 t "--key leaves a purged key out" refused_text 1 "left out 'gone', which was purged" restore old.rkbackup --key gone
-t "also its trimmed version" refused_text 1 "which was purged" restore old.rkbackup --key gone@1
-t "and an ordinary key" refused_text 1 "left out 'plain', which was purged" restore old.rkbackup --key plain
-t "and the purged namesake" refused_text 1 "left out 'twin', which was purged" restore middle.rkbackup --key twin
+t "--key leaves its trimmed version out" refused_text 1 "which was purged" restore old.rkbackup --key gone@1
+t "--key leaves a purged ordinary key out" refused_text 1 "left out 'plain', which was purged" restore old.rkbackup --key plain
+t "--key leaves the purged namesake out" refused_text 1 "left out 'twin', which was purged" restore middle.rkbackup --key twin
 t "nothing has returned" objects ""
 t "a key that was not purged returns" eval 'restore old.rkbackup --key final && decrypts final final.sealed'
 t "--with-destroyed says what it leaves out" refused_text 0 "left out 'gone', which was purged" restore old.rkbackup --with-destroyed
 t "it brings the earlier namesake back" decrypts twin twin.sealed
 others="final final@1/hmac ringkeep/key ringkeep/key twin twin@1/hmac"
-t "and nothing else" objects "$others"
+t "the keyring has only the keys that were not purged" objects "$others"
 t "a copy leaves purged keys out" refused_text 0 'purged objects were not restored.*: 6' restore old.rkbackup --label copy --with-destroyed
 t "the keyring is deleted" destroy_keyring
 t "the receipt outlives it" refused_text 0 'name=gone' admin m1 audit prove purged=gone --keyring demo

@@ -49,7 +49,7 @@ life() { # do not call inside t
     t "$ring: a live key is not purged" eval 'gives 400 PUT keys/a/purge && says ".errors[0] | test(\"not deleted\")"'
     t "$ring: a disabled key is deleted" eval 'officer a --state enabled && disable a && delete a'
     t "$ring: it returns disabled" eval 'gives 200 PUT keys/a/undelete && states a "disabled disabled disabled"'
-    t "$ring: the service enables it" eval 'enable a && wait_ok 5 "the twin" twin_encrypts a 200'
+    t "$ring: the service enables it" eval 'enable a && retry_ok 5 "the twin, which may have cached the absence," twin_encrypts a 200'
     t "$ring: two keys of one name are deleted" eval 'delete a && gives 200 PUT keys/a "{}" && delete a'
     id=$(as_user --json key deleted "$ring" | jq -r '.rows[0].object')
     t "$ring: a path is never an id" eval "gives 400 PUT keys/$id/purge && gives 400 PUT keys/$id/undelete"
