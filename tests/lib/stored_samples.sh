@@ -105,6 +105,8 @@ make_QUOTA() { api sys/quotas/rate-limit/sample '{"path": "transit/hash", "rate"
 use_QUOTA() { reads sys/quotas/rate-limit/sample 4711; }
 make_ISSUER_KEYS() { stored put gateway/issuer-keys sample; }
 use_ISSUER_KEYS() { stored get gateway/issuer-keys sample; }
+make_SOFT_DELETION() { stored put gateway/soft-delete sample; }
+use_SOFT_DELETION() { stored get gateway/soft-delete sample; }
 
 make_HA_TOMBSTONE() {
     as_user key create demo --type aes:256 --label doomed && as_user key destroy demo doomed && stored kinds | grep '^HA_TOMBSTONE ' >tombstone
