@@ -153,11 +153,19 @@ static enum err state_to(void *arg, const struct keyring_visit *k)
     const struct caller_notes *n = arg;
     Ringkeep__AuditNote m = RINGKEEP__AUDIT_NOTE__INIT;
     struct client_request r = { CLIENT_REQUEST(k->id, AUDIT_NOTE, m) };
+    struct statement rows[STATEMENTS];
+    const size_t count = n->rows.size / sizeof *rows;
+    REQUIRE(count <= STATEMENTS, ERR_TOO_LARGE);
+    memcpy(rows, n->rows.data, n->rows.size);
+    /* A Secure Trusted Channel keeps keys' names from the daemon, which reads the log. */
+    for (size_t i = 0; k->client->config.stc && i < count; i++) {
+        memset(rows[i].key_name, 0, sizeof rows[i].key_name);
+    }
     m.has_statements = 1;
-    m.statements = wire_data(n->rows);
+    m.statements = wire_data(bytes_of(rows, n->rows.size));
     enum err e = run_if_known(k->client, &r);
     if (e == ERR_OK) {
-        e = wire_copy(r.reply->data, n->recorded, n->rows.size / sizeof(struct statement));
+        e = wire_copy(r.reply->data, n->recorded, count);
     }
     message_drop(&r.arena);
     return e;

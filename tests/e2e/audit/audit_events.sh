@@ -62,7 +62,8 @@ t "a first marker note is recorded" mark first-mark
 t "the gateway tidies its tokens" api auth/token/tidy
 t "the gateway signs" api transit/sign/signer '{"input": "aGk="}'
 t "a second marker note is recorded" mark second-mark
-t "tidying tokens and signing leave no client audit record" is "$(between_marks | grep -c '"client"')" 0
+t "tidying tokens and signing leave only the statement of the caller's first use" \
+    is "$(between_marks | grep '"client"' | sed 's/.*"what":"\([^"]*\)".*/\1/')" "stated: caller used a key"
 
 p11() { RINGKEEP_CONF=$DIR/client/ringkeep.conf PIN=$(<"$(pin demo)") foreign pkcs11-tool --module "$BUILD/libringkeep-pkcs11.so" --token-label demo --login --pin env:PIN "$@"; }
 disguised=(--type data --label ringkeep/gateway/token --application-label disguised)
