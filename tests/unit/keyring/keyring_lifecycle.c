@@ -304,8 +304,10 @@ Test(keyring_lifecycle, an_imported_keyring_has_the_tables_of_its_objects)
     APPLY(&target, objects_reseal, 1, 1, 1, 1);
     EACH_TABLE(t)
     {
-        /* Deleted objects stay behind, where a purge reaches them. Logins do not move either. */
-        if (t == STORE_DELETED_OBJECTS || t == STORE_DELETED_SPACE || t == STORE_DESTROYERS) {
+        /* Deleted objects stay behind, where a purge reaches them. Logins do not move either, and
+         * clients state schedules anew. */
+        if (t == STORE_DELETED_OBJECTS || t == STORE_DELETED_SPACE || t == STORE_DESTROYERS ||
+            t == STORE_ROTATIONS) {
             cr_expect_eq(rows_with(&target, t, 0, 0), 0);
             continue;
         }
