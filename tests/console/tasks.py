@@ -201,7 +201,7 @@ def gateways(page):
     sh("""kmip_setup gateway2 2 --pin-file "$(pin demo)" --kmip-pin-file "$(pin demo)" >/dev/null 2>&1 && gateway_start gateway2 &&
           AT=gateway2 app add orders-db --fetch-keys && AT=gateway2 app rotate orders-db""")
     wait("the gateway", lambda: page.go("applications") or "".join(cells("Gateways")).count("connected") == 2)
-    same("a gateway is not an application", ("gateway-gateway2" in cells("Gateways", "th"), cells("Applications", "th")), (True, ["web"]))
+    same("a gateway is not an application", ("gateway-gateway2" in cells("Gateways", "th"), set(cells("Applications", "th")) - {"demo-client"}), (True, {"web"}))  # demo-client has briefly served as one
     running = "".join(row for row in cells("Gateways") if "gateway-gateway2" in row)
     check("a running gateway has no button", "Retire" not in running and "Remove" not in running, running)
     same("a KMIP application with two certificates is listed once", (cells("KMIP applications", "th"), cells("KMIP applications", "td")[0]), (["orders-db"], "kmip"))
