@@ -295,6 +295,7 @@ static void end_change(struct job *x, const char *text)
     if (b != NULL) {
         b->known = x->known;
         backup_announce_now(b);
+        backup_directory_scan(b); /* for the headers */
     }
     admin_done(x->r);
 }

@@ -10,7 +10,7 @@ t "a member is up, with a recovery key" backups_up
 create() { key create "$1" --type aes:256 && encrypt "$1" "${2:-$1}.sealed"; }
 purge() { key purge "$1" --confirm "$1"; }
 objects() { is "$(key list --objects --json | jq -r '[.rows[].label] | sort | join(" ")')" "$1"; }
-report() { key deleted "$1" --json | jq -e ".purge | $2"; }
+report() { key deleted "$1" --json | tee report | jq -e ".purge | $2" || ! cat report; }
 has_scheduled() { admin m1 backup list | grep scheduled; }
 t "the schedule makes its first backup" wait_ok 30 "a scheduled backup" has_scheduled
 
@@ -38,8 +38,8 @@ dated() { report gone '((.retained_until | fromdate) - now) / 86400 | round == 1
 t "the scheduled one ends after 14 days" retry_ok 10 "the directory's scan" dated
 t "the receipt is written" admin m1 audit prove purged=gone --keyring demo --out receipt
 t "it names the key" grep '"object purged".* name=gone"' receipt
-t "it verifies" eval 'admin m1 --json audit heads >heads.json && admin m1 audit prove purged=gone --keyring demo --heads heads.json --out receipt &&
-    admin m1 audit verify --in receipt --heads heads.json'
+t "it verifies" eval 'admin m1 --json audit heads >heads.json && admin m1 audit prove purged=gone --keyring demo --heads heads.json --out vouched &&
+    admin m1 audit verify --in vouched --heads heads.json'
 t "an ordinary key has one by its id" refused_text 0 "$plain" admin m1 audit prove "purged=$plain" --keyring demo
 t "a key that was only destroyed has none" refused_text 5 'the logs show no purge of this key' admin m1 audit prove purged=final --keyring demo
 
@@ -63,5 +63,5 @@ t "--with-purged brings a key back" eval 'restore old.rkbackup --key gone --with
 t "after a mere destruction it returns unasked" eval 'delete_key gone && restore old.rkbackup --key gone && decrypts gone gone.sealed'
 t "a keyring returns with its purged keys" eval 'destroy_keyring && restore old.rkbackup --with-destroyed --with-purged && key show plain'
 t "they no longer count as purged" refused_text 5 'remembers no purge' key deleted "$plain"
-t "a backup with purges restores a cluster" eval 'backup new.rkbackup && admin m1 backup drill new.rkbackup --share shares/share-1.txt'
+t "a backup with purges restores a cluster" eval 'drill_programs && backup new.rkbackup && BUILD=$DIR/bin admin m1 backup drill new.rkbackup --share shares/share-1.txt'
 e2e_finish
