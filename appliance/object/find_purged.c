@@ -8,6 +8,7 @@
 
 #include "appliance/limits.h"
 #include "keyring/store/query.h"
+#include "keyring/store/tombstones.h"
 #include "proto/frame.h"
 #include "proto/wire.h"
 
@@ -19,7 +20,7 @@ struct asked {
 };
 struct survey {
     Ringkeep__PurgeReport report;
-    Ringkeep__BackupHolder *holders[LIMIT_MEMBERS];
+    Ringkeep__BackupHolder *holders[LIMIT_MEMBERS + 1], namesake;
     struct asked member[LIMIT_MEMBERS];
     unsigned waiting;
 };
@@ -72,13 +73,21 @@ static void ask(struct asked *m, uint64_t raft_id, bool self, Ringkeep__PurgeSpa
     }
 }
 
-static enum err load(const struct request *r, Ringkeep__PurgedRow **out)
+/* *reused: the id, which for a named key stands for its name, has had an object since the purge. */
+static enum err load(const struct request *r, Ringkeep__PurgedRow **out, bool *reused)
 {
+    struct destruction last;
     const struct bytes id = wire_bytes(((const Ringkeep__Find *)r->message)->purged_id);
     REQUIRE(id.size == ID_SIZE, ERR_MALFORMED);
     REQUIRE(session_sees_private(&r->session), ERR_LOGIN_REQUIRED);
     const struct rows_key key = rows_key_pair(bytes_of(r->session.keyring_id, ID_SIZE), id);
-    const enum err e = rows_get_purged(r->view, rows_key_bytes(&key), out);
+    enum err e = rows_get_purged(r->view, rows_key_bytes(&key), out);
+    if (e != ERR_OK) {
+        return e == ERR_NOTFOUND ? ERR_OK : e;
+    }
+    TRY(tombstones_describe(r->view, rows_key_bytes(&key), &last));
+    e = rows_exist(r->view, STORE_OBJECTS, rows_key_bytes(&key));
+    *reused = e == ERR_OK || last.number > (*out)->number;
     return e == ERR_NOTFOUND ? ERR_OK : e;
 }
 
@@ -88,8 +97,9 @@ void find_purged(struct request *r)
     Ringkeep__PurgeSpan span = RINGKEEP__PURGE_SPAN__INIT;
     Ringkeep__Reply reply = RINGKEEP__REPLY__INIT;
     struct cluster_member members[LIMIT_MEMBERS];
+    bool reused = false;
     struct survey *s = request_state(r, sizeof *s, drop_survey);
-    if (s == NULL || !request_require(r, load(r, &row))) {
+    if (s == NULL || !request_require(r, load(r, &row, &reused))) {
         return;
     }
     if (row == NULL) {
@@ -106,6 +116,12 @@ void find_purged(struct request *r)
     span.index = row->index;
     s->report.holders = s->holders;
     s->report.n_holders = count;
+    if (reused) {
+        ringkeep__backup_holder__init(&s->namesake);
+        s->namesake.member = wire_text("(all)");
+        s->namesake.unknown = wire_text("has had a later key of this name, which was not purged");
+        s->holders[s->report.n_holders++] = &s->namesake;
+    }
     s->waiting = count + 1; /* so that no answer ends the request during the loop */
     for (unsigned i = 0; i < count; i++) {
         s->member[i].r = r;

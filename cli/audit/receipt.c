@@ -47,6 +47,14 @@ enum err audit_receipt_find(struct cli *s, const char *key, struct audit_receipt
             (void)snprintf(out->member, sizeof out->member, "%s", format_field(r, "member"));
         }
     }
+    for (size_t i = 0; latest[0] == '\0' && i < json_array_size(gaps); i++) {
+        const json_t *gap = json_array_get(gaps, i);
+        if (format_is(gap, "reason", "unreachable")) {
+            return cli_error(s, ERR_UNREACHABLE,
+                             "member %s may have logged the purge: repeat this when it answers",
+                             format_field(gap, "member"));
+        }
+    }
     if (latest[0] == '\0') {
         return cli_error(s, ERR_NOTFOUND,
                          "the logs show no purge of this key: give an ordinary key by its object "

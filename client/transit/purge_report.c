@@ -86,8 +86,8 @@ static json_t *summarize(const struct tally *t, const json_t *until)
 {
     const unsigned long long count = t->backups;
     if (t->unknown) {
-        return json_sprintf("backups that may still hold the key: at least %llu; not every member "
-                            "could tell, so ask again",
+        return json_sprintf("backups that may still hold the key: at least %llu; the reasons "
+                            "why it may be more are given for each member",
                             count);
     }
     if (count == 0) {

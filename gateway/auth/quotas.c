@@ -7,8 +7,11 @@
 
 #include "base/clock.h"
 #include "base/log.h"
+#include "client/history.h"
+#include "client/link/virtual.h"
 #include "client/named/record.h"
 #include "gateway/quota/table.h"
+#include "proto/key/pkcs11_numbers.h"
 
 #define OWN_ROUTES "sys/quotas"
 #define LOGIN_PREFIX "auth/"
@@ -147,6 +150,8 @@ static struct {
     pthread_mutex_t lock; /* keeps an older listing from undoing a change that was made here */
     json_t *revisions;    /* of the records that the table reflects, by name */
     bool failing;
+    struct client_position position; /* up to which the poll knows of no change */
+    uint64_t list_at_ms;             /* when it lists the quotas regardless */
 } follower = { .lock = PTHREAD_MUTEX_INITIALIZER };
 
 static enum err load(const char *name, unsigned flags)
@@ -215,9 +220,53 @@ static enum err follow(const char *name, unsigned flags)
     return e;
 }
 
+static enum err note_changed(void *due, const struct ringkeep_object *o)
+{
+    char label[RINGKEEP_NAME_MAX + 1];
+    if (record_name_of(o, CKA_LABEL, label) &&
+        strcmp(label, STORED_LABEL_PREFIX SPACE_QUOTA) == 0) {
+        *(bool *)due = true;
+    }
+    return ERR_OK;
+}
+
+static enum err note_destroyed(void *due, const uint8_t *id)
+{
+    (void)id;
+    *(bool *)due = true;
+    return ERR_OK;
+}
+
+/* Listing opens every quota's record, so the keyring's history says when that is worth it. An HA
+ * group has no common history. */
+static bool is_listing_due(void)
+{
+    const struct gateway_mount *m = follower.api->store;
+    const uint64_t now_ms = clock_mono_ms(clock_system());
+    bool due = false;
+    const struct client_history h = { m->client,    m->keyring_id,  false,
+                                      note_changed, note_destroyed, &due };
+    if (quota_table_is_empty(follower.api->gateway->quotas) ||
+        client_is_virtual(m->client, m->keyring_id)) {
+        return true;
+    }
+    if (!follower.failing && now_ms < follower.list_at_ms &&
+        client_history_read(&h, &follower.position) == ERR_OK) {
+        return due;
+    }
+    follower.list_at_ms = 0;
+    if (client_history_position(&h, &follower.position) == ERR_OK) {
+        follower.list_at_ms = now_ms + LIMIT_QUOTA_LIST_MS;
+    }
+    return true;
+}
+
 static void run_poll(void *arg)
 {
     (void)arg;
+    if (!is_listing_due()) {
+        return;
+    }
     const enum err e = follow(NULL, RECORD_LOCAL);
     if (e != ERR_OK && !follower.failing) {
         log_warn("cannot read the quotas, so the known ones stay in force: %s", err_text(e));

@@ -13,5 +13,6 @@
 #define LIMIT_QUOTA_WAYS 16u            /* slots that one address may take */
 #define LIMIT_QUOTA_POLL_MS 1000u       /* interval of the search for other gateways' changes */
 #define LIMIT_QUOTA_LOGIN_MS 20u        /* the same while the gateway has no login */
+#define LIMIT_QUOTA_LIST_MS 60000u      /* longest time without a listing of all quotas */
 
 #endif

@@ -93,22 +93,21 @@ enum err transit_key_purge(struct call *c)
     uint8_t id[ID_SIZE];
     enum err e = (enum err)ringkeep_named_get(store.client, store.keyring_id, name,
                                               RINGKEEP_LINEARIZABLE, &live);
-    REQUIRE(e == ERR_OK || e == ERR_NOTFOUND, e);
-    e = plan(c, true, &x);
-    if (e == ERR_NOTFOUND && live != NULL) {
-        return call_fail(c, 400, "key %s is not deleted: send DELETE to keys/%s first", name, name);
+    if (e == ERR_OK) { /* it may be the same key, restored */
+        return call_fail(c, 400,
+                         "key %s is not deleted, so nothing was purged: for an earlier key of "
+                         "that name, use 'ringkeep key purge'",
+                         name);
     }
+    REQUIRE(e == ERR_NOTFOUND, e);
+    e = plan(c, true, &x);
     record_id_of_key(name, id);
-    if (e != ERR_NOTFOUND) {
+    if (e != ERR_NOTFOUND || x.first != NULL) {
         TRY(e);
         TRY(ha_undeletion_run(&x));
         memcpy(id, x.first->head->id, ID_SIZE);
     }
-    if (live != NULL) {
-        call_warn(c, "another key has this name now, and was not purged");
-    } else {
-        named_soft_forget(&store, name);
-    }
+    named_soft_forget(&store, name);
     e = purge_report_read(&store, id, &report);
     if (e == ERR_NOTFOUND && x.first == NULL) {
         return call_fail(c, 400,

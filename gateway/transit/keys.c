@@ -311,7 +311,7 @@ static void warn_of_limits(struct call *c,
     } else if ((can->flags & RESTRICTION_USE) != 0) {
         call_warn(c,
                   "version %u of the key is %s: the KRCO can change that with 'ringkeep key "
-                  "config' and --state",
+                  "config' and --state, and soft-delete-restore undoes a soft deletion",
                   key->latest_version, restriction_use_name(can->flags));
     }
     if (key->settings.deletion_allowed && (can->flags & RESTRICTION_PROTECTED) != 0) {

@@ -185,6 +185,8 @@ def check_two_thousand_quotas_fit(api):
     eventually(lambda: len(counters(SECOND)) == 2000)
     twin = Api(address=SECOND)
     assert encrypts(twin, 2, "t17") + encrypts(twin, 2, "t170") + encrypts(twin, 2) == [200, 429, 200, 429, 200, 200]
+    api.put(f"{QUOTAS}/t17", rate=1000)
+    eventually(lambda: encrypts(twin, 1, "t17") == [200], 20)  # before the listing of each minute
 
 
 run(globals())

@@ -227,7 +227,7 @@ def check_a_route_reads_only_its_own_fields(api):
     api.warns("already existed", "transit/keys/fields")
     api.warns("left unchanged", "transit/keys/fields/config", deletion_allowed=None)
     api.warns("octal", "transit/random", bytes="010")
-    api.refuses(404, "does not offer this route", "transit/keys/fields/soft-delete-restore")
+    api.refuses(404, "does not offer this route", "transit/keys/fields/archive")
     api.refuses(404, "a name has", "transit/keys/a:b")
 
 

@@ -57,6 +57,10 @@ life() { # do not call inside t
     t "$ring: no deleted key remains" is "$(as_user --json key deleted "$ring" | jq -c .rows)" "[]"
     t "$ring: it cannot be undeleted" gives 400 PUT keys/a/undelete
     t "$ring: the purge can be asked about again" eval 'gives 200 PUT keys/a/purge && says .data.purged'
+    t "$ring: a later key of that name is not taken for purged" eval 'gives 200 PUT keys/a "{}" && gives 400 PUT keys/a/purge &&
+        refused_text 0 "a later key of this name" as_user key deleted "$ring" a'
+    t "$ring: nor is it once it is deleted" eval 'delete a && as_user --json key deleted "$ring" a | jq -e .purge.in_backups'
+    t "$ring: its own purge completes the erasure" eval 'gives 200 PUT keys/a/purge && says ".data.in_backups == false"'
 }
 ring=demo rings=demo
 life
@@ -89,10 +93,18 @@ t "the gateways switch to the group" mount_group
 ring=both rings="one two"
 life
 t "the group is in step" as_user hagroup list both --check
+t "the group deletes a key" eval 'gives 200 PUT keys/x "{}" && delete x'
+t "one of its keyrings is taken from the gateways" admin m1 keyring unassign two demo-client --po-pin-file "$(pin po)"
+t "a purge then fails" gives 503 PUT keys/x/purge
+t "the keyring returns" admin m1 keyring assign two demo-client --po-pin-file "$(pin po)"
+t "the purge then succeeds" wait_ok 30 "the gateway's login" gives 200 PUT keys/x/purge
+t "neither keyring has the key" is "$(as_user --json key deleted both | jq -c .rows)" "[]"
 
 away=$(members | grep -vx -m1 "$(leader)")
 t "a member stops" stop_member "$away"
 t "the report no longer says that no backup has the key" eval 'gives 200 PUT keys/a/purge &&
     says ".data | .in_backups and any(.members[]; .member == \"$away\" and .unknown == \"did not answer\")"'
 t "the command line names that member" refused_text 0 "member $away are unknown: it did not answer" as_user key deleted demo a
+t "a missing receipt may be in that member's log" refused_text 3 "member $away may have logged the purge" \
+    admin "$(leader)" audit prove purged=none --keyring demo
 e2e_finish
