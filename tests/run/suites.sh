@@ -11,7 +11,7 @@ rare=(other_debian benchmarks libraft_workarounds spin_models systemd_service cl
 staged=(tsan docker_compose)
 # Tests that need a quarter of a minute of a processor or more. CI runs them, but plain `make test` does not.
 slow=(alerts_provoked attack_catalogue chaos_short cluster_members cluster_transfer combined_calls core_damage
-    disk_rollback key_leaks log_check log_damage make_install member_disk offline_check peer_unseal released_data
+    disk_rollback gateway_kmip_names key_leaks log_check log_damage make_install member_disk offline_check peer_unseal released_data
     ring_corruption role_logins secret_leaks simulator state_transfer strict_lease tutorials)
 # Unit tests that take more than a few seconds.
 slow_units=(cluster_members cluster_transfer hsm_key_checks hsm_pqc keymgr_clone log_check p11_shared raft_chaos
