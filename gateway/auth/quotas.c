@@ -195,9 +195,10 @@ static enum err catch_up(unsigned flags)
              at = json_object_iter_next(sides[i], at)) {
             const char *name = json_object_iter_key(at);
             const uint64_t known = number_of(follower.revisions, name);
-            if (known != number_of(listed, name) && (i == 0 || known == 0)) {
-                REQUIRE(json_array_append_new(changed, json_string(name)) == 0, ERR_NOMEM);
+            if (known == number_of(listed, name) || (i == 1 && known != 0)) {
+                continue;
             }
+            REQUIRE(json_array_append_new(changed, json_string(name)) == 0, ERR_NOMEM);
         }
     }
     for (size_t i = 0; i < json_array_size(changed); i++) {

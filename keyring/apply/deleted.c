@@ -256,7 +256,7 @@ enum err apply_objects_purge(struct apply *a, const struct Ringkeep__Command *c)
     ROW_SCOPED Ringkeep__KeyringRow *k = NULL;
     REQUIRE(apply_sized(m->keyring_id, ID_SIZE) && m->n_numbers <= LIMIT_PURGE_BATCH,
             ERR_MALFORMED);
-    struct key_state lineage;
+    struct key_state lineage = { 0 };
     const struct key_state *named_key = m->has_lineage ? &lineage : NULL;
     if (m->has_lineage) {
         REQUIRE(m->n_numbers == 1, ERR_MALFORMED);

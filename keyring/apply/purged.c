@@ -92,10 +92,11 @@ static enum err remember_versions(struct apply *a,
                 continue;
             }
             TRY(is_live(a, key_of(keyring_id, id), &live));
-            *lives = *lives || (live && part == KEY_PART_KEY);
-            if (!live) {
-                TRY(remember(a, key_of(keyring_id, id), *row));
+            if (live) {
+                *lives = *lives || part == KEY_PART_KEY;
+                continue;
             }
+            TRY(remember(a, key_of(keyring_id, id), *row));
         }
     }
     return ERR_OK;

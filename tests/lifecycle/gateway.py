@@ -40,7 +40,7 @@ class Gateway:
         reply = json.loads(text or "{}")
         return reply.get("auth") or reply.get("data") or reply
 
-    def write(self, path, **body):
+    def write(self, path, /, **body):
         note(f"gateway: PUT /v1/{path}")
         self.connection.close()  # the gateway may have closed the idle connection
         return self.request(path, body)

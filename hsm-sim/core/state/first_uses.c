@@ -94,9 +94,10 @@ enum err keymgr_first_uses_report(struct keymgr *k, bool closing)
         const bool ends = closing || (now_ms >= f->until_ms &&
                                       audit_log_is_below(k->acts.log, bounds[kind].share));
         for (unsigned i = 0; i <= LIMIT_AUDIT_FIRSTS_CLIENTS; i++) {
-            if (f->user[i].left_out > 0 && (ends || !f->user[i].reported)) {
-                TRY(report(k, bounds[kind].left_out, &f->user[i]));
+            if (f->user[i].left_out == 0 || (f->user[i].reported && !ends)) {
+                continue;
             }
+            TRY(report(k, bounds[kind].left_out, &f->user[i]));
         }
         if (ends) {
             *f = (struct keymgr_quota){ .until_ms = now_ms + LIMIT_AUDIT_FIRSTS_MS };

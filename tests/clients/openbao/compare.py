@@ -124,6 +124,18 @@ def keep_quota(server):
     server.sent += [("PUT " + path, body), ("GET " + path, {}), ("LIST sys/quotas/rate-limit", {}), ("DELETE " + path, {})]
 
 
+def erase_key(server):
+    """OpenBao neither undeletes nor purges, whose effects gateway_erase checks."""
+    path = "transit/keys/erased"
+    server.must("PUT " + path, {})
+    server.must(f"PUT {path}/config", {"deletion_allowed": True})
+    for route, status in (("undelete", 200), ("purge", 404)):
+        server.must("DELETE " + path)
+        server.must(f"PUT {path}/{route}", {})
+        assert server.send("GET " + path, None)[0] == status, route
+        server.sent.append((f"PUT {path}/{route}", {}))
+
+
 def replay(recorded, importer):
     for name in SHARED:
         subprocess.run(importer, input=KEYS[name]["backup"], text=True, check=True, stdout=subprocess.DEVNULL)
@@ -133,6 +145,7 @@ def replay(recorded, importer):
         echo_hashicorp_fields(server)
         refuse_unbinding(server)
         keep_quota(server)
+        erase_key(server)
         return observed, server.sent
 
 
