@@ -57,7 +57,9 @@ static enum err plan_each(struct ha_undeletion *x,
             }
         }
         const enum err e = result_at(x, i, undeletion_plan(u, name));
-        TRY(x->group != NULL && x->group->member[i].error != ERR_OK ? as_outage(e) : e);
+        REQUIRE(x->group == NULL || x->group->member[i].error == ERR_OK || e == ERR_OK,
+                as_outage(e));
+        TRY(e);
         if (u->head != NULL && x->first == NULL) {
             x->first = u;
         } else if (u->head != NULL && !is_same_key(x->first, u)) {
