@@ -386,12 +386,24 @@ static enum err by_kmip_name(const struct lookup *l)
 }
 
 /* KMIP gives the keys that it labels their object id as CKA_ID, which spares others a request. */
+static bool has_id_of_kmip(const struct key_match *m)
+{
+    const struct bytes id = client_key_id(buf_bytes(&m->attributes));
+    return id.size == ID_SIZE && key_kmip_lists(bytes_of(m->found, m->count * ID_SIZE), id.data);
+}
+
+/* A public key has the CKA_ID of its private key. */
+static bool may_be_of_kmip(const struct key_match *m)
+{
+    return has_id_of_kmip(m) ||
+           template_u64_or_zero(buf_bytes(&m->attributes), CKA_CLASS) == CKO_PUBLIC_KEY;
+}
+
 static void warn_of_kmip_name(struct cli *s, const struct lookup *l)
 {
     const struct key_match *m = l->m;
     const struct bytes found = bytes_of(m->found, m->count * ID_SIZE);
-    const struct bytes id = client_key_id(buf_bytes(&m->attributes));
-    if (!m->follows_kmip && id.size == ID_SIZE && key_kmip_lists(found, id.data)) {
+    if (!m->follows_kmip && has_id_of_kmip(m)) {
         key_kmip_warn_of_holder(s, &(struct record_store){ l->c, l->keyring_id }, m->name, found);
     }
 }
@@ -450,8 +462,10 @@ static enum err key_match_find(struct cli *s,
         m->name = s->argument[1];
     }
     const uint64_t wanted = m->class[0];
-    TRY(key_kmip_check_unique(s, &(struct record_store){ c, id }, m->name));
     enum err e = look_up(&l);
+    if (e == ERR_OK && (m->count != 1 || may_be_of_kmip(m))) {
+        TRY(key_kmip_check_unique(s, &(struct record_store){ c, id }, m->name));
+    }
     if (e == ERR_OK && m->count == 0 && (m->or_public || m->or_certificate)) {
         m->class[0] = m->or_public ? CKO_PUBLIC_KEY : CKO_CERTIFICATE;
         e = look_up(&l);
