@@ -15,7 +15,7 @@ static enum err check_member(struct client_call *call, void *arg)
     return call->first.conn->minor >= MINOR_OF_WATCHED ? ERR_OK : ERR_UNSUPPORTED;
 }
 
-static enum err tell(const struct keyring_visit *at, Ringkeep__Uses m)
+static enum err send_note(const struct keyring_visit *at, Ringkeep__Uses m)
 {
     struct client_request r = { CLIENT_REQUEST(at->id, USES, m), .prepare = check_member,
                                 .timeout_ms = LIMIT_READ_BARRIER_MS };
@@ -28,7 +28,7 @@ static enum err tell_gateway(void *arg, const struct keyring_visit *at)
     Ringkeep__Uses m = RINGKEEP__USES__INIT;
     (void)arg;
     m.has_gateway = m.gateway = 1;
-    return tell(at, m);
+    return send_note(at, m);
 }
 
 enum err watch_gateway(const struct record_store *s)
@@ -48,7 +48,7 @@ static enum err tell_rotation(void *arg, const struct keyring_visit *at)
     m.has_schedule = m.has_due_s = 1;
     m.schedule = k->shown.revision;
     m.due_s = named_rotate_at(k);
-    return m.due_s == 0 ? ERR_OK : tell(at, m);
+    return m.due_s == 0 ? ERR_OK : send_note(at, m);
 }
 
 bool watch_rotation(const struct record_store *s, const struct named_key *k)
