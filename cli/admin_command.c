@@ -111,7 +111,7 @@ static enum err deliver(void *arg, const struct Ringkeep__AdminRequest *request)
     return admin_socket_ask(d->s, request, d->reply);
 }
 
-static enum err send_call(struct cli *s, const struct admin_call *call, struct cli_reply *r)
+enum err admin_command_deliver(struct cli *s, const struct admin_call *call, struct cli_reply *r)
 {
     struct admin_link link = cli_link(s);
     struct delivery d = { s, r };
@@ -121,7 +121,7 @@ static enum err send_call(struct cli *s, const struct admin_call *call, struct c
 enum err admin_command_send(struct cli *s, const struct cli_ask *ask, struct cli_reply *r)
 {
     const struct admin_call call = admin_command_call(s, ask);
-    return send_call(s, &call, r);
+    return admin_command_deliver(s, &call, r);
 }
 
 struct collection {
@@ -208,9 +208,9 @@ enum err admin_command_ask(struct cli *s, const struct cli_ask *ask, struct cli_
                                  &call.confirm));
         call.passwords = &passwords;
     }
-    enum err e = send_call(s, &call, r);
+    enum err e = admin_command_deliver(s, &call, r);
     while (ped_repeats(s, &e)) {
-        e = send_call(s, &call, r);
+        e = admin_command_deliver(s, &call, r);
     }
     TRY(e);
     check_revocation(s, r);

@@ -115,6 +115,10 @@ struct cli_ask {
 };
 /* Returns the call that `ask` describes, without passwords. It points into *ask. */
 struct admin_call admin_command_call(const struct cli *s, const struct cli_ask *ask);
+/* Sends a call whose passwords the caller has collected, and reports its failure. */
+enum err admin_command_deliver(struct cli *s,
+                               const struct admin_call *call,
+                               struct cli_reply *r) MUST_USE;
 /* Collects the command's passwords, seals each to the core, and sends the request. */
 enum err admin_command_ask(struct cli *s, const struct cli_ask *ask, struct cli_reply *r) MUST_USE;
 /* Gets the HSM SO's present password. Before a prompt, it warns if only one attempt is left. */

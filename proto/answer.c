@@ -212,7 +212,7 @@ static const char *act_of(const struct answer_login *login)
     if (login->set) {
         return "set";
     }
-    if (login->envelope != 0) {
+    if (login->change && login->envelope != 0) {
         return login->envelope == ENVELOPE_ROTATE ? "rotate" : "replace";
     }
     return login->change ? "change" : "login";

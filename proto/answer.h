@@ -47,7 +47,7 @@ struct answer_login {
     const char *purpose; /* names its envelope, and the option --PURPOSE-pin-file */
     unsigned role;       /* 0 for a secret that belongs to no role */
     bool set, change;    /* both false for a plain login (docs/internals/formats.md 3) */
-    unsigned envelope;   /* for a change: 0, ENVELOPE_ROTATE or ENVELOPE_REPLACE */
+    unsigned envelope;   /* 0, ENVELOPE_UNSEAL, or a change's ENVELOPE_ROTATE or _REPLACE */
 };
 #define ANSWER_LOGINS_MAX 4u
 /* The entries of the column `logins`, and the list that they form. */
@@ -58,6 +58,7 @@ struct answer_login {
 #define PIN_ROTATE(purpose, role) { #purpose, ROLE_##role, false, true, ENVELOPE_ROTATE },
 #define PIN_REPLACE(purpose, role) { #purpose, ROLE_##role, false, true, ENVELOPE_REPLACE },
 #define PIN_SECRET(purpose) { #purpose, 0, true, false, 0 },
+#define PIN_UNSEAL(purpose) { #purpose, 0, false, false, ENVELOPE_UNSEAL },
 #define ANSWER_LOGINS(...)                                                                         \
     ((const struct answer_login[ANSWER_LOGINS_MAX + 1]){ __VA_ARGS__{ NULL, 0, false, false, 0 } })
 

@@ -303,6 +303,9 @@ void core_status_encode(const struct core_status *s, uint8_t out[CORE_STATUS_SIZ
     write_u8(&w, s->erasure);
     write_u64(&w, s->erased_s);
     write_bytes(&w, s->co_stamp, sizeof s->co_stamp);
+    write_bytes(&w, s->unseal_key, sizeof s->unseal_key);
+    write_u8(&w, s->unseal_key_due);
+    write_u8(&w, s->unsealed_by_key);
     write_zeros(&w, w.left);
 }
 
@@ -336,6 +339,9 @@ enum err core_status_decode(struct bytes b, struct core_status *out)
     s.erasure = read_u8(&in);
     s.erased_s = read_u64(&in);
     read_bytes(&in, s.co_stamp, sizeof s.co_stamp);
+    read_bytes(&in, s.unseal_key, sizeof s.unseal_key);
+    s.unseal_key_due = read_u8(&in);
+    s.unsealed_by_key = read_u8(&in);
     read_zeros(&in, in.left);
     if (in.bad || s.state > CORE_AUTHORIZED || s.mtk_in_state > 1 || s.isolated > 1 ||
         s.locked > 1 || s.unhealthy > 1 || s.tampered > 1 || s.erasure >= CORE_ERASURES) {

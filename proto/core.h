@@ -261,6 +261,7 @@ struct core_reply {
 };
 
 /* Section 0 of a STATUS reply; fixed layout, little-endian, 256 bytes. */
+#define CORE_UNSEAL_KEYS 2u
 struct core_status {
     uint32_t state, mtk_in_state; /* 1 if the MTK is stored in the core's own directory */
     uint8_t core_id[16], cluster_id[16], id_pub[32], ak_pub[32], smk_id[16];
@@ -278,6 +279,9 @@ struct core_status {
     uint8_t erasure;        /* enum core_erasure; kept until the core is a member again */
     uint64_t erased_s;      /* when that happened */
     uint8_t co_stamp[8];    /* changes with the CO password; zero if the CO has none */
+    uint8_t unseal_key[CORE_UNSEAL_KEYS][8]; /* ids, the proved key's first; zero: none */
+    uint8_t unseal_key_due;                  /* bit i: a use of key i would change its slot */
+    uint8_t unsealed_by_key;                 /* 1 if an unseal key authorized the core */
 };
 #define CORE_STAMP_TEXT 17u
 /* Writes co_stamp in hex, or returns false if it is zero. */

@@ -72,9 +72,9 @@ static bool lengths_fit(unsigned command, size_t pin, size_t new_pin)
         [ENVELOPE_SET] = { false, true },       [ENVELOPE_ENTER] = { true, false },
         [ENVELOPE_USE] = { true, true },        [ENVELOPE_INIT_TOKEN] = { true, false },
         [ENVELOPE_ENTER_STC] = { true, false }, [ENVELOPE_ROTATE] = { true, true },
-        [ENVELOPE_REPLACE] = { true, true },
+        [ENVELOPE_REPLACE] = { true, true },    [ENVELOPE_UNSEAL] = { true, false },
     };
-    if (command < ENVELOPE_LOGIN || command > ENVELOPE_REPLACE ||
+    if (command < ENVELOPE_LOGIN || command > ENVELOPE_UNSEAL ||
         (command == ENVELOPE_USE && new_pin != ID_SIZE)) {
         return false;
     }

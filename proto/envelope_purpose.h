@@ -15,7 +15,8 @@ enum envelope_purpose {
     ENVELOPE_INIT_TOKEN = 6, /* C_InitToken */
     ENVELOPE_ENTER_STC = 7,  /* a login whose ticket requires a Secure Trusted Channel */
     ENVELOPE_ROTATE = 8,     /* sets new_pin, and keeps the role's old password working */
-    ENVELOPE_REPLACE = 9     /* sets new_pin, and ends the role's passwords and logins */
+    ENVELOPE_REPLACE = 9,    /* sets new_pin, and ends the role's passwords and logins */
+    ENVELOPE_UNSEAL = 10     /* no password, but an unseal key; role 0, sealed to AK */
 };
 static inline bool envelope_sets_password(unsigned command)
 {

@@ -19,6 +19,11 @@ static const struct {
     { "init", ERR_WRONG_STATE,
       "this core is already initialized: see ringkeep status, or erase it with ringkeep hsm "
       "zeroize" },
+    { "cluster use-unseal-key", ERR_WRONG_KEY,
+      "this is not the member's unseal key: it was replaced, or belongs to another core. For a new "
+      "one, run ringkeep setup --auto-unseal" },
+    { "cluster use-unseal-key", ERR_NOTFOUND,
+      "this member has no unseal key: for a new one, run ringkeep setup --auto-unseal" },
     { "cluster finalize", ERR_REFUSED,
       "an account has the reserved role cluster-version-hold: give it another with ringkeep "
       "account role, on an unsealed member, which below cluster version 10 must run release "

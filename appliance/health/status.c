@@ -13,6 +13,7 @@
 #include "appliance/command/handlers.h"
 #include "appliance/health/reachability.h"
 #include "appliance/admin/suite.h"
+#include "appliance/admin/unseal_key.h"
 #include "appliance/backup/backup.h"
 #include "appliance/client_listener/listener.h"
 #include "appliance/state/catalogue.h"
@@ -91,6 +92,7 @@ static void put_core(struct admin_request *r)
     if (core_status_co_stamp(s, stamp)) {
         admin_text(r, "co_password_stamp", stamp);
     }
+    admin_put_unseal_key(r);
     admin_number(r, "roster_version", s->membership_version);
     admin_number(r, "login_key_version", s->lk_version);
     admin_number(r, "handles", s->handles);

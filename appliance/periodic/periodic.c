@@ -56,6 +56,7 @@ enum question_number {
     REPORT_MEMBERSHIP,
     REPORT_CLUSTER,
     REPORT_CLASSES,
+    REPORT_MARK,
     QUESTIONS
 };
 struct question {
@@ -216,6 +217,7 @@ static const struct question_row questions[QUESTIONS] = {
     [REPORT_MEMBERSHIP] = { CORE_MEMBERSHIP_SEEN, 0, NULL, "roster" },
     [REPORT_CLUSTER] = { CORE_CLUSTER_RECORD_SEEN, 0, NULL, "cluster record" },
     [REPORT_CLASSES] = { CORE_AUDIT_CLASSES_SEEN, 0, NULL, "audit classes" },
+    [REPORT_MARK] = { CORE_UNSEAL_KEY_UNDO, 0, NULL, "tamper mark" },
 };
 
 static void sign_membership(struct periodic *d);
@@ -474,6 +476,11 @@ static void report_tamper(struct periodic *d)
     m.tamper_s = tamper_state_wanted(d->a, &t);
     if (m.tamper_s != m.was_s) {
         (void)propose(d, RINGKEEP__COMMAND__OP_MEMBER_TAMPER, &m);
+    }
+    /* Without a majority, an unseal key can unseal an old image that has yet to learn of its mark.
+     */
+    if (m.tamper_s != 0 && core_port_status(d->a->port)->unsealed_by_key != 0) {
+        ask(d, REPORT_MARK, 0, bytes_of(NULL, 0));
     }
 }
 

@@ -19,8 +19,9 @@ static uint64_t own_mark(const struct appliance *a, const struct store_view *vie
     return row->tamper_s;
 }
 
-/* The mark is lifted only if the core cleared that same event, or the CO unsealed it. A disk image
- * from before the event thus cannot remove the mark, or replace it with a new event. */
+/* The mark is lifted only if the core cleared that same event, or the CO unsealed it, and not
+ * an unseal key. A disk image from before the event thus cannot remove the mark, or replace it with
+ * a new event. */
 uint64_t tamper_state_wanted(const struct appliance *a, const struct tamper_state *t)
 {
     const struct cluster_core *core = core_port_cluster(a->port);
@@ -30,8 +31,9 @@ uint64_t tamper_state_wanted(const struct appliance *a, const struct tamper_stat
         }
         return t->event.time_s;
     }
-    const bool cleared = core_port_status(a->port)->tamper_s == t->mark_s;
-    if (cleared || core->healthy(core->impl)) {
+    const struct core_status *status = core_port_status(a->port);
+    const bool cleared = status->tamper_s == t->mark_s;
+    if (cleared || (core->healthy(core->impl) && status->unsealed_by_key == 0)) {
         return 0;
     }
     return t->mark_s;

@@ -19,6 +19,9 @@ const char *password_name(const struct answer_login *login)
 {
     switch (login->role) {
         case 0:
+            if (login->envelope == ENVELOPE_UNSEAL) {
+                return "unseal key";
+            }
             if (strcmp(login->purpose, "secret") == 0) {
                 return "cloning secret";
             }

@@ -16,6 +16,7 @@
 #include "hsm-sim/core/state/suite.h"
 #include "hsm-sim/core/state/time.h"
 #include "hsm-sim/core/state/policy.h"
+#include "hsm-sim/core/state/unseal_slots.h"
 #include "hsm-sim/core/tamper/tamper.h"
 #include "hsm-sim/core/login/stc_channels.h"
 
@@ -49,6 +50,7 @@ enum err keymgr_status(struct keymgr_call *call, struct keymgr_out *out)
         .scrypt_waiting = k->scrypt_waiting,
         .isolated = k->isolated,
         .locked = k->locked,
+        .unsealed_by_key = k->unsealed_by_key,
         .policies = keymgr_policies_hash(k),
         .unhealthy = k->unhealthy,
         .suite = (uint8_t)keymgr_suite(k),
@@ -72,6 +74,7 @@ enum err keymgr_status(struct keymgr_call *call, struct keymgr_out *out)
     }
     tamper_put_status(k, &s);
     put_co_stamp(k, &s);
+    unseal_slots_put_status(&k->state, &s);
     core_status_encode(&s, keymgr_out_space(out, CORE_STATUS_SIZE));
     put_u32(keymgr_out_space(out, 4), k->abilities);
     out->number = s.state;

@@ -14,6 +14,7 @@
 #include "hsm-sim/core/state/shares.h"
 #include "hsm-sim/core/state/ticket_keys.h"
 #include "hsm-sim/core/state/time.h"
+#include "hsm-sim/core/state/unseal_slots.h"
 
 #ifdef RINGKEEP_TEST_HOOKS
 #include <stddef.h>
@@ -102,9 +103,10 @@ static void end_logins(struct keymgr *k)
     keymgr_proofs_clear(k->proofs);
 }
 
-static void end_all(struct keymgr *k)
+void keymgr_seal(struct keymgr *k)
 {
     deauthorize(k);
+    k->unsealed_by_key = false;
     end_logins(k);
     keymgr_runs_clear(&k->runs);
 }
@@ -129,7 +131,7 @@ static enum err reset(struct keymgr *k, bool keep_policies, enum core_erasure ca
     const struct policy_set policies = k->state.policy;
     /* A failing audit log does not prevent the erasure. The next key manager begins the new log. */
     k->broken = k->broken || keymgr_events_end(k) != ERR_OK;
-    end_all(k);
+    keymgr_seal(k);
     bytes_wipe(k->challenge, sizeof k->challenge);
     keymgr_floors_clear(&k->state.floors);
     bytes_wipe(&k->state, sizeof k->state);
@@ -185,7 +187,7 @@ static void drop_attempts(struct keymgr_state *s)
 void keymgr_drop_keys(struct keymgr *k)
 {
     ped_sweep(k, UINT64_MAX);
-    end_all(k);
+    keymgr_seal(k);
     k->wipe_count++;
 }
 
@@ -198,7 +200,7 @@ bool keymgr_is_tampered(const struct keymgr *k)
 enum err keymgr_leave(struct keymgr *k)
 {
     struct keymgr_state *s = &k->state;
-    end_all(k);
+    keymgr_seal(k);
     bytes_wipe(s->cluster_id, sizeof s->cluster_id);
     bytes_wipe(s->domain_id, sizeof s->domain_id);
     bytes_wipe(s->dk, sizeof s->dk);
@@ -264,7 +266,9 @@ enum err keymgr_renew_set(struct keymgr *k, const uint8_t cuk[CRYPT_KEY], struct
         k->state.lk_version = set->lk_version;
     }
     const uint64_t in_flight_ms = in_flight_until(k, set);
-    end_all(k);
+    const bool unsealed_by_key = k->unsealed_by_key;
+    keymgr_seal(k);
+    k->unsealed_by_key = unsealed_by_key;
     k->rotation.in_flight_ms = in_flight_ms;
     TRY(keymgr_store(k));
     keymgr_note(k, "authorize", "new ticket key: all earlier logins are revoked", ERR_OK);
@@ -282,6 +286,9 @@ enum err keymgr_become_member(struct keymgr *k, const struct keymgr_membership *
         TRY(keymgr_shares_follow(k, m->set));
     }
     TRY(smk_set_seal(m->set, m->cuk, m->cluster_id, sealed));
+    if (!id_equal(m->cluster_record->kk_id, s->cluster_record.kk_id)) {
+        TRY(unseal_slots_follow(s, m->cuk));
+    }
     cluster_auditor_inherit(k, &m->cluster_record->annex, m->from_backup);
     audit_encryption_inherit(k, &m->cluster_record->annex);
     s->state = CORE_MEMBER;

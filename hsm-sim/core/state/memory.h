@@ -67,6 +67,7 @@ struct keymgr {
     uint8_t kem_seed[HYBRID_SEED]; /* this core's ML-KEM key, which never leaves it */
     /* The following keys are set only while the core is authorized. */
     bool authorized;
+    bool unsealed_by_key; /* an unseal key came first, and not the CO or a peer */
     uint8_t cuk[CRYPT_KEY];
 #ifdef RINGKEEP_TEST_HOOKS
     _Alignas(8) uint8_t marker[KEYMGR_MARKER]; /* must directly precede `set` */
@@ -118,7 +119,9 @@ enum err keymgr_erase(struct keymgr *k, enum core_erasure cause) MUST_USE;
 /* Zeroizes the cluster's keys and data, but keeps the HSM SO and the Auditor. Overwrites both state
  * slots. */
 enum err keymgr_leave(struct keymgr *k) MUST_USE;
-/* Wipes the keys and logins in memory, and discards the password checks in progress. */
+/* Wipes the keys and logins in memory. */
+void keymgr_seal(struct keymgr *k);
+/* The same, and discards the password checks in progress. */
 void keymgr_drop_keys(struct keymgr *k);
 /* Whether an uncleared tamper event locks the core, so that it cannot be authorized. */
 bool keymgr_is_tampered(const struct keymgr *k);
