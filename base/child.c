@@ -56,8 +56,11 @@ int child_start(const struct child_options *options, pid_t *pid)
     (void)posix_spawnattr_init(&unblock);
     (void)posix_spawnattr_setsigmask(&unblock, &none);
     (void)posix_spawnattr_setflags(&unblock, POSIX_SPAWN_SETSIGMASK);
+    if (options->own_session) {
+        (void)posix_spawnattr_setflags(&unblock, POSIX_SPAWN_SETSIGMASK | POSIX_SPAWN_SETSID);
+    }
     if (add_actions(&files, options)) {
-        if (options->isolated) {
+        if (options->isolated || options->own_session) {
             error = posix_spawn(pid, argv[0], &files, &unblock, argv, environment);
         } else {
             error = posix_spawnp(pid, argv[0], &files, NULL, argv, environment);

@@ -19,6 +19,7 @@ struct child_options {
     /* For the daemon: does not search PATH, unblocks all signals, discards standard error and
      * closes all other descriptors. */
     bool isolated;
+    bool own_session; /* no PATH search and no terminal; kill(-pid) reaches its children */
     int extra;        /* if positive, a descriptor that the child gets as CHILD_EXTRA_FD */
     int second_extra; /* if above CHILD_EXTRA_FD, one that follows `extra` in the child */
 };

@@ -1,103 +1,82 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Identifies the credential of automatic unsealing, and reads and writes the notes about it. */
+/* Writes and reads the report of automatic unsealing, an INI file that is named after the core. */
 #include "host/auto_unseal.h"
 
 #include <inttypes.h>
 #include <stdio.h>
-#include <string.h>
 
 #include "base/clock.h"
 #include "base/config.h"
 #include "base/file.h"
-#include "base/syserr.h"
+#include "base/text.h"
 
-#define LOGIN_NOTE UNSEAL_STATE_DIRECTORY "/login"
-#define TRIAL_DIRECTORY "/run/ringkeep-authorize"
-#define TRIAL_NOTE TRIAL_DIRECTORY "/trial"
-#define NOTE_SIZE 512u
+#define DIRECTORY "/run/ringkeep-authorize/"
+#define PATH_SIZE (sizeof DIRECTORY + (size_t)2 * ID_SIZE)
+#define REPORT_SIZE 4096u
 
-/* -- the credential -- */
-
-void unseal_credential_id(char out[UNSEAL_TEXT])
+static const char *path_of(const uint8_t core_id[ID_SIZE], char out[PATH_SIZE])
 {
-    struct stat st;
-    out[0] = '\0';
-    if (stat(UNSEAL_CREDENTIAL, &st) == 0 && S_ISREG(st.st_mode) && st.st_size > 0) {
-        (void)snprintf(out, UNSEAL_TEXT, "%jd-%jd.%09ld", (intmax_t)st.st_size,
-                       (intmax_t)st.st_mtim.tv_sec, st.st_mtim.tv_nsec);
+    memcpy(out, DIRECTORY, sizeof DIRECTORY);
+    (void)hex_from(bytes_of(core_id, ID_SIZE), out + strlen(DIRECTORY));
+    return out;
+}
+
+static void put_text(FILE *out, const char *key, const char *value)
+{
+    char text[UNSEAL_REPORT_TEXT];
+    (void)text_printable(bytes_of_text(value), text, sizeof text);
+    for (char *quote = text; (quote = strchr(quote, '"')) != NULL;) {
+        *quote = '\'';
+    }
+    if (text[0] != '\0') {
+        (void)fprintf(out, "%s = \"%s\"\n", key, text);
     }
 }
 
-/* -- the notes -- */
-
-static enum err write_note(const char *directory, const char *path, const char *text)
+enum err unseal_report_write(const uint8_t core_id[ID_SIZE], const struct unseal_report *r)
 {
-    TRY(file_make_directory(directory, 0711, NULL));
-    REQUIRE(chmod(directory, 0711) == 0, syserr("chmod %s", directory));
-    return file_save(path, bytes_of_text(text), 0644, 0);
+    char text[REPORT_SIZE] = "", path[PATH_SIZE];
+    FILE *out = fmemopen(text, sizeof text - 1, "w");
+    REQUIRE(out != NULL, ERR_NOMEM);
+    (void)fprintf(out, "until_ms = %" PRIu64 "\nstate = %" PRIu64 "\npassword_was_stored = %s\n",
+                  clock_mono_ms(clock_system()) + UNSEAL_REPORT_VALID_MS, r->state,
+                  r->password_was_stored ? "yes" : "no");
+    put_text(out, "problem", r->problem);
+    for (size_t i = 0; i < r->up_count; i++) {
+        put_text(out, "up", r->up[i]);
+    }
+    for (size_t i = 0; i < r->down_count; i++) {
+        put_text(out, "down", r->down[i]);
+    }
+    put_text(out, "key", r->key);
+    put_text(out, "offer", r->offer);
+    put_text(out, "offer_problem", r->offer_problem);
+    (void)fclose(out);
+    return file_save(path_of(core_id, path), bytes_of_text(text), 0644,
+                     FILE_NO_SYNC | FILE_SOLE_WRITER);
 }
 
-void unseal_login_begin(struct unseal_login *l, const uint8_t id_pub[32], const char *stamp)
+bool unseal_report_read(const uint8_t core_id[ID_SIZE], struct unseal_report *out)
 {
-    *l = (struct unseal_login){ .accepted = false };
-    unseal_credential_id(l->credential);
-    (void)hex_from(bytes_of(id_pub, 32), l->core);
-    (void)snprintf(l->stamp, sizeof l->stamp, "%s", stamp);
-}
-
-enum unseal_password unseal_login_predict(const struct unseal_login *l)
-{
-    struct unseal_login last = { .accepted = false };
-    char error[NOTE_SIZE];
+    struct unseal_report r = { .state = UNSEAL_NOT_SET_UP };
+    char path[PATH_SIZE], error[UNSEAL_REPORT_TEXT];
+    uint64_t until_ms = 0;
     const struct config_key keys[] = {
-        { "login", "credential", CONFIG_TEXT, last.credential, UNSEAL_TEXT, 0, 0, NULL },
-        { "login", "core", CONFIG_TEXT, last.core, UNSEAL_TEXT, 0, 0, NULL },
-        { "login", "stamp", CONFIG_TEXT, last.stamp, UNSEAL_TEXT, 0, 0, NULL },
-        { "login", "accepted", CONFIG_BOOL, &last.accepted, 0, 0, 0, NULL },
+        { NULL, "until_ms", CONFIG_NUMBER, &until_ms, 0, 0, INT64_MAX, NULL },
+        { NULL, "state", CONFIG_NUMBER, &r.state, 0, 0, UNSEAL_FAILS, NULL },
+        { NULL, "password_was_stored", CONFIG_BOOL, &r.password_was_stored, 0, 0, 0, NULL },
+        { NULL, "problem", CONFIG_TEXT, r.problem, sizeof r.problem, 0, 0, NULL },
+        { NULL, "up", CONFIG_LIST, r.up, UNSEAL_WAYS, 0, 0, &r.up_count },
+        { NULL, "down", CONFIG_LIST, r.down, UNSEAL_WAYS, 0, 0, &r.down_count },
+        { NULL, "key", CONFIG_TEXT, r.key, sizeof r.key, 0, 0, NULL },
+        { NULL, "offer", CONFIG_TEXT, r.offer, sizeof r.offer, 0, 0, NULL },
+        { NULL, "offer_problem", CONFIG_TEXT, r.offer_problem, sizeof r.offer_problem, 0, 0, NULL },
     };
-    if (config_read(LOGIN_NOTE, keys, sizeof keys / sizeof keys[0], error, sizeof error) !=
-            ERR_OK ||
-        strcmp(last.credential, l->credential) != 0 || strcmp(last.core, l->core) != 0) {
-        return UNSEAL_UNTRIED;
-    }
-    if (strcmp(last.stamp, l->stamp) != 0) {
-        return UNSEAL_OUTDATED;
-    }
-    return last.accepted ? UNSEAL_ACCEPTED : UNSEAL_REFUSED;
-}
-
-enum err unseal_login_note(const struct unseal_login *l)
-{
-    char text[NOTE_SIZE];
-    (void)snprintf(text, sizeof text,
-                   "[login]\ncredential = \"%s\"\ncore = %s\nstamp = \"%s\"\naccepted = %s\n",
-                   l->credential, l->core, l->stamp, l->accepted ? "yes" : "no");
-    return write_note(UNSEAL_STATE_DIRECTORY, LOGIN_NOTE, text);
-}
-
-enum unseal_trial unseal_trial_read(const char *credential)
-{
-    char tried[UNSEAL_TEXT] = "", error[NOTE_SIZE];
-    uint64_t result = UNSEAL_NO_TRIAL, until_ms = 0;
-    const struct config_key keys[] = {
-        { "trial", "credential", CONFIG_TEXT, tried, sizeof tried, 0, 0, NULL },
-        { "trial", "result", CONFIG_NUMBER, &result, 0, 0, UNSEAL_DOES_NOT_OPEN, NULL },
-        { "trial", "until_ms", CONFIG_NUMBER, &until_ms, 0, 0, INT64_MAX, NULL },
-    };
-    if (config_read(TRIAL_NOTE, keys, sizeof keys / sizeof keys[0], error, sizeof error) !=
-            ERR_OK ||
-        strcmp(tried, credential) != 0 || clock_mono_ms(clock_system()) > until_ms) {
-        return UNSEAL_NO_TRIAL;
-    }
-    return (enum unseal_trial)result;
-}
-
-enum err unseal_trial_note(const char *credential, enum unseal_trial result)
-{
-    char text[NOTE_SIZE];
-    (void)snprintf(text, sizeof text,
-                   "[trial]\ncredential = \"%s\"\nresult = %u\nuntil_ms = %" PRIu64 "\n",
-                   credential, (unsigned)result,
-                   clock_mono_ms(clock_system()) + UNSEAL_TRIAL_VALID_MIN * UINT64_C(60000));
-    return write_note(TRIAL_DIRECTORY, TRIAL_NOTE, text);
+    const enum err e = config_read(path_of(core_id, path), keys, sizeof keys / sizeof keys[0],
+                                   error, sizeof error);
+    const uint64_t now_ms = clock_mono_ms(clock_system());
+    const bool is_recent =
+        e == ERR_OK && now_ms <= until_ms && until_ms - now_ms <= UNSEAL_REPORT_VALID_MS;
+    *out = is_recent ? r : (struct unseal_report){ .state = UNSEAL_NOT_SET_UP };
+    return is_recent;
 }

@@ -1,38 +1,42 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The credential of automatic unsealing, and two notes about it that root writes and the daemon
- * reads. The notes hold nothing that is derived from the password. Thread-safe. */
+/* The report that `cluster unseal --watch` or ringkeep-authorize.service leaves for the daemon. It
+ * holds no secret. Thread-safe. */
 #ifndef RINGKEEP_HOST_AUTO_UNSEAL_H
 #define RINGKEEP_HOST_AUTO_UNSEAL_H
 
 #include "base/bytes.h"
+#include "base/limits.h"
 
-#define UNSEAL_CREDENTIAL "/etc/ringkeep/co.cred"
-#define UNSEAL_STATE_DIRECTORY "/var/lib/ringkeep-authorize"
 #define UNSEAL_FIX "ringkeep setup --auto-unseal"
-#define UNSEAL_TRIAL_VALID_MIN 30u /* three periods of ringkeep-authorize-check.timer */
-#define UNSEAL_TEXT 72u
+#define UNSEAL_WAYS 3u
+#define UNSEAL_REPORT_VALID_MS 300000u
+#define UNSEAL_REPORT_ID 32u
+#define UNSEAL_REPORT_TEXT 640u
 
-/* Describes the present file by its size and time, which the daemon can see too. Writes "" if there
- * is no credential. */
-void unseal_credential_id(char out[UNSEAL_TEXT]);
-
-/* The result of the last login with the stored password. */
-struct unseal_login {
-    char credential[UNSEAL_TEXT];
-    char core[UNSEAL_TEXT];  /* the identity key, in hex */
-    char stamp[UNSEAL_TEXT]; /* co_password_stamp of `status` */
-    bool accepted;
+enum unseal_state {
+    UNSEAL_NOT_SET_UP,
+    UNSEAL_TESTING,
+    UNSEAL_WORKS,
+    UNSEAL_HAS_PASSWORD, /* it works, but the CO password is stored */
+    UNSEAL_FAILS,
 };
-enum unseal_password { UNSEAL_UNTRIED, UNSEAL_ACCEPTED, UNSEAL_REFUSED, UNSEAL_OUTDATED };
-void unseal_login_begin(struct unseal_login *l, const uint8_t id_pub[32], const char *stamp);
-/* Says from the note what a login like this one would do. */
-enum unseal_password unseal_login_predict(const struct unseal_login *l);
-enum err unseal_login_note(const struct unseal_login *l) MUST_USE;
 
-/* The result of the last attempt to decrypt the credential. It ends with a reboot. */
-enum unseal_trial { UNSEAL_NO_TRIAL, UNSEAL_OPENS, UNSEAL_OPENS_BY_PCRS, UNSEAL_DOES_NOT_OPEN };
-/* Returns UNSEAL_NO_TRIAL if the note has expired, or is about another credential. */
-enum unseal_trial unseal_trial_read(const char *credential);
-enum err unseal_trial_note(const char *credential, enum unseal_trial result) MUST_USE;
+struct unseal_report {
+    uint64_t state;                   /* enum unseal_state */
+    char problem[UNSEAL_REPORT_TEXT]; /* of UNSEAL_FAILS */
+    bool password_was_stored;         /* and the CO has not changed it since */
+    /* The names of the ways, by the result of their last test. */
+    char up[UNSEAL_WAYS][LIMIT_ADDRESS], down[UNSEAL_WAYS][LIMIT_ADDRESS];
+    size_t up_count, down_count;
+    /* For `setup`: the ids of the key in use and of the one that it offers, and the offer's flaw.
+     */
+    char key[UNSEAL_REPORT_ID], offer[UNSEAL_REPORT_ID], offer_problem[UNSEAL_REPORT_TEXT];
+};
+
+/* Fails unless the reports' directory exists, and this user may write there. */
+enum err unseal_report_write(const uint8_t core_id[ID_SIZE],
+                             const struct unseal_report *r) MUST_USE;
+/* Returns false, and zeroes *out, if there is no recent report about this core. */
+bool unseal_report_read(const uint8_t core_id[ID_SIZE], struct unseal_report *out);
 
 #endif

@@ -10,7 +10,6 @@
 #include "appliance/command/preview.h"
 #include "appliance/backup/backup.h"
 #include "appliance/command/step.h"
-#include "appliance/health/checklist/checklist.h"
 #include "appliance/health/service/service.h"
 #include "appliance/state/attempts.h"
 #include "keyring/store/query.h"
@@ -171,11 +170,9 @@ static void changed(struct admin_request *r)
 
 static void on_changed(struct admin_request *r, const struct core_reply *core)
 {
-    const bool is_reset = r->handler->run == admin_co_reset;
     (void)core;
-    if (is_reset || r->role == ROLE_CO) {
-        checklist_put_new_co_password(r, is_reset);
-        admin_refresh(r, changed); /* the checklist reads the new stamp from the core's status */
+    if (r->handler->run == admin_co_reset || r->role == ROLE_CO) {
+        admin_refresh(r, changed); /* the core's status has a new stamp */
     } else {
         changed(r);
     }

@@ -68,7 +68,7 @@ static void announce_member(struct backups *b,
     }
     own.every_h = (uint32_t)backups_own_every_h(b->a, b);
     own.newest_s = b->known.last_s;
-    own.unseals = host_unseals("/etc", "ringkeepd.conf");
+    own.unseals = host_unseals(b->a);
     if (b->schedule.shared) {
         own.setting = setting;
         note.has_downloaded = note.downloaded = b->downloaded && !backups->downloaded;

@@ -77,7 +77,7 @@ static void put_next_duplicate(struct admin_request *r, const struct cluster_mem
                "stop the copy of %s at %s%s: it takes the member's place if the original stays "
                "down; to move the member, stop the original instead",
                m->name, m->network.duplicate, m->network.is_copy ? " (this machine)" : "");
-    if (m->network.is_copy && host_unseals("/etc", "ringkeepd.conf")) {
+    if (m->network.is_copy && host_unseals(r->a)) {
         admin_step(r,
                    TODO_NAMING("stop-this-copy", m->name, WORDS("systemctl", "stop", "ringkeep")),
                    "automatic unsealing leaves this copy sealed while the original runs; to stop "

@@ -495,6 +495,7 @@ void status_put_next(struct admin_request *r, const struct status_tally *t)
     if (appliance_state(r->a) != CORE_AUTHORIZED) {
         admin_step(r, TODO("unseal", NULL, RINGKEEP("cluster", "unseal")),
                    "this member is sealed; unless an unsealed peer unseals it automatically, ");
+        checklist_put_next_sealed(r);
     }
     put_next_quorum(r, t);
     put_next_members(r, t);

@@ -7,6 +7,7 @@
 #include "appliance/state/uses.h"
 #include "appliance/monitoring/internal.h"
 #include "base/repair.h"
+#include "host/auto_unseal.h"
 #include "keyring/store/query.h"
 #include "proto/frame.h"
 #include "proto/policy.h"
@@ -363,6 +364,23 @@ enum err monitoring_series_repairs(const struct monitoring *w,
     repair_get(&history);
     for (enum repair_kind kind = 0; kind < REPAIR_KINDS; kind++) {
         TRY(put_named(out, name, "kind", repair_name(kind), (double)history.of_kind[kind]));
+    }
+    return ERR_OK;
+}
+
+enum err monitoring_series_unseal_ways(const struct monitoring *w,
+                                       const struct monitoring_snapshot *f,
+                                       const char *name,
+                                       struct buf *out)
+{
+    struct unseal_report report;
+    (void)w;
+    (void)unseal_report_read(f->reported.core.core_id, &report);
+    for (size_t i = 0; i < report.up_count; i++) {
+        TRY(put_named(out, name, "way", report.up[i], 1));
+    }
+    for (size_t i = 0; i < report.down_count; i++) {
+        TRY(put_named(out, name, "way", report.down[i], 0));
     }
     return ERR_OK;
 }

@@ -5,6 +5,7 @@
 #ifndef RINGKEEP_CLI_ADMIN_ADMIN_H
 #define RINGKEEP_CLI_ADMIN_ADMIN_H
 
+#include <limits.h>
 #include <sys/types.h>
 
 #include "cli/admin/failure.h"
@@ -173,6 +174,8 @@ struct known_core {
 enum err admin_cores_check(struct admin_link *link, const struct known_core *core) MUST_USE;
 /* Pins the core for this link, replacing any earlier pin, as is needed after `init`. */
 enum err admin_cores_replace(struct admin_link *link, const struct known_core *core) MUST_USE;
+/* Finds the file of the pins, and creates the directories of the default one. */
+enum err admin_cores_file(struct admin_link *link, char out[PATH_MAX]) MUST_USE;
 /* Finds out whether suite 2 is pinned for this core. With `pin`, pins it for later calls. */
 enum err admin_cores_suite(struct admin_link *link,
                            const struct known_core *core,

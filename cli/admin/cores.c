@@ -106,6 +106,11 @@ static enum err file_path(struct admin_link *link, char out[PATH_MAX], bool crea
     return ERR_OK;
 }
 
+enum err admin_cores_file(struct admin_link *link, char out[PATH_MAX])
+{
+    return file_path(link, out, true);
+}
+
 /* Builds the name under which the core is pinned: the canonical socket path, or the --via command.
  * With --challenges it uses the core's id, because that file may come from any member. */
 static void socket_name(const struct admin_link *link,

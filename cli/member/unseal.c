@@ -1,333 +1,462 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Runs `cluster unseal`. With --watch it keeps running, and unseals the member whenever no peer
- * does; --unattended does so once, for ringkeep-authorize.service. Both are more careful than a
- * person has to be: the member may be a copy, and each wrong password uses one of the CO's
- * attempts. --watch also minds that the CO's login lifts the cluster's tamper mark. */
+/* Runs `cluster unseal`. With --watch or --service it keeps polling the member: it unseals it with
+ * its unseal key, tests the key's ways, converts a stored CO password, and reports to the daemon.
+ * The ways run side by side, so that one that hangs holds up no other. */
+#include <libgen.h>
 #include <poll.h>
 #include <signal.h>
 #include <stdlib.h>
-#include <string.h>
+#include <sys/param.h>
+#include <sys/wait.h>
 #include <unistd.h>
 
-#include "admin.pb-c.h"
 #include "base/clock.h"
+#include "cli/member/unseal_password.h"
 #include "cli/member/unseal_service.h"
 #include "cli/quorum.h"
-#include "proto/role.h"
 #include "proto/state.h"
-#include "proto/status.h"
+#include "proto/version.h"
 
-#define POLL_S 2u
-#define VERDICT_POLL_MS 200
-#define PEER_WAIT_MS 6000u   /* peers get this long to unseal the member without the password */
-#define RESERVED_ATTEMPTS 5u /* left for people, however often this process is restarted */
-#define REPORT_SIZE 2048u
+#define POLL_MS 2000u
+#define RETRY_MAX_MS 30000u /* the pause after a failure doubles from POLL_MS up to this */
+#define RETEST_MS 600000u
+#define REPORT_MS (UNSEAL_REPORT_VALID_MS / 10)
+#define LOG_SIZE 4096u
+
+/* Work that is repeated, sooner after a failure. */
+struct chore {
+    uint64_t due_ms, pause_ms;
+    bool has_result;
+    char failure[UNSEAL_REPORT_TEXT];
+};
 
 struct unsealer {
-    uint64_t sealed_ms; /* when the wait for peers began, or 0 */
+    struct cli *s;
+    char directory[CLI_PATH];
     bool pinned;
-    enum err refusal;
-    struct cli_password refused; /* not sent again while the member stays sealed */
+    bool is_unsealed, has_unsealed; /* at the start of this poll, and by it */
+    struct ways ways;
+    char key_id[UNSEAL_KEY_ID_TEXT];
+    bool wants_key;         /* the core is waiting for a use of the key */
+    uint64_t next_proof_ms; /* bounds the uses on an unsealed member */
+    struct trial {
+        struct way_run run;
+        bool is_started;
+        struct chore chore;
+    } trial[UNSEAL_WAYS];
+    struct stored_password password;
+    struct chore conversion;
+    char circumstances[2 * LIMIT_NAME]; /* of its last result */
+    struct unseal_report report, written;
+    uint64_t written_ms;
 };
-WIPE_FUNCTION(unsealer_wipe, struct unsealer)
-WIPE_FUNCTION(login_wipe, struct cli_change)
 
-static enum err query(struct cli *s, const char *command, struct cli_reply *r)
+/* What one poll has found. */
+struct round {
+    struct cli_reply status;
+    struct unseal_store store;
+    bool has_password, has_ways;
+};
+
+static void round_drop(struct round *r)
 {
-    const struct cli_ask ask = { .command = command_admin(command) };
-    return admin_command_send(s, &ask, r);
+    cli_reply_drop(&r->status);
+    unseal_store_drop(&r->store);
 }
 
-static uint64_t co_attempts(const Ringkeep__AdminReply *roles)
+static uint64_t now_ms(void)
 {
-    for (size_t i = 0; i < roles->n_rows; i++) {
-        const Ringkeep__AdminRow *row = roles->rows[i];
-        const bool is_co = role_find(status_row_text(row, "role")) == ROLE_CO;
-        for (size_t j = 0; is_co && j < row->n_fields; j++) {
-            if (strcmp(row->fields[j]->name, "tries_left") == 0) {
-                return row->fields[j]->number;
-            }
+    return clock_mono_ms(clock_system());
+}
+
+static void chore_done(struct chore *c, const char *failure)
+{
+    c->has_result = true;
+    (void)snprintf(c->failure, sizeof c->failure, "%s", failure);
+    c->pause_ms = failure[0] == '\0' ? 0 : MIN(MAX(2 * c->pause_ms, POLL_MS), RETRY_MAX_MS);
+    c->due_ms = now_ms() + (failure[0] == '\0' ? RETEST_MS : c->pause_ms);
+}
+
+static const char *failure_of(enum err e)
+{
+    if (e == ERR_OK) {
+        return "";
+    }
+    return cli_last_error()[0] != '\0' ? cli_last_error() : err_text(e);
+}
+
+/* -- the key -- */
+
+static void forget_trials(struct unsealer *u)
+{
+    for (unsigned i = 0; i < UNSEAL_WAYS; i++) {
+        way_drop(&u->trial[i].run);
+    }
+    memset(u->trial, 0, sizeof u->trial);
+}
+
+static void end_trial(struct unsealer *u, const struct round *r, struct trial *t)
+{
+    UNSEAL_KEY_SCOPED key = { 0 };
+    const char *failure = t->run.failure;
+    if (unseal_store_take(&r->store, r->store.key, &t->run, &key) && u->wants_key) {
+        const enum err e = unseal_key_use(u->s, &key);
+        failure = failure_of(e);
+        u->wants_key = e != ERR_OK;
+        if (e == ERR_OK && u->is_unsealed) {
+            u->next_proof_ms = now_ms() + RETRY_MAX_MS;
+        }
+        u->has_unsealed = e == ERR_OK && !u->is_unsealed;
+        if (u->has_unsealed) {
+            cli_remark(u->s, "unsealed the member with its unseal key, by the way %s",
+                       u->ways.way[t - u->trial].name);
         }
     }
-    return 0;
+    chore_done(&t->chore, failure);
+    way_drop(&t->run);
+    t->is_started = false;
 }
 
-static enum err read_password(struct cli *s, struct cli_password *out)
+/* A test only compares ids, because each use of the key is audited. */
+static void advance_trials(struct unsealer *u, const struct round *r, bool wants_key)
 {
-    bool given = false;
-    TRY(password_is_given(s, "co", &given));
-    REQUIRE(given, cli_error(s, ERR_USAGE, "the secrets file has no CO password: add 'co = ...'"));
-    return password_get(s, "co", "CO password", false, out);
+    const bool was_wanted = u->wants_key;
+    u->wants_key = wants_key;
+    for (unsigned i = 0; i < u->ways.count; i++) {
+        struct trial *t = &u->trial[i];
+        if (u->wants_key && (!was_wanted || t->chore.failure[0] == '\0')) {
+            t->chore.due_ms = t->chore.pause_ms = 0;
+        }
+        if (!t->is_started && now_ms() >= t->chore.due_ms) {
+            unseal_file_decrypt(r->store.key, &u->ways.way[i], &t->run);
+            t->is_started = true;
+        } else if (t->is_started && way_has_ended(&t->run)) {
+            end_trial(u, r, t);
+        }
+    }
 }
 
-/* Pins the core, so that a daemon which is compromised later cannot present another, and reports an
- * unusable password file before an outage needs it. */
-static enum err prepare(struct cli *s, struct unsealer *u)
+/* Behind an obstacle, the failures matter less than it does. */
+static enum err judge_trials(struct unsealer *u, bool has_obstacle)
+{
+    struct unseal_report *report = &u->report;
+    char text[UNSEAL_WAYS * (UNSEAL_REPORT_TEXT + LIMIT_NAME)] = "";
+    for (unsigned i = 0; i < u->ways.count; i++) {
+        const struct chore *c = &u->trial[i].chore;
+        const char *name = u->ways.way[i].name;
+        const size_t at = strlen(text);
+        if (!c->has_result) {
+            report->state = UNSEAL_TESTING;
+        } else if (c->failure[0] == '\0') {
+            memcpy(report->up[report->up_count++], name, WAY_NAME + 1);
+        } else {
+            memcpy(report->down[report->down_count++], name, WAY_NAME + 1);
+            (void)snprintf(text + at, sizeof text - at, "%sthe way %s fails: %s",
+                           at > 0 ? "; " : "", name, c->failure);
+        }
+    }
+    REQUIRE(text[0] == '\0' || has_obstacle, cli_error(u->s, ERR_UNREACHABLE, "%s", text));
+    return ERR_OK;
+}
+
+static enum err check_sealed(struct cli *s, const struct round *r)
+{
+    const char *blocked = admin_socket_text(&r->status, "unseal_key_blocked");
+    REQUIRE(blocked[0] == '\0', cli_error(s, ERR_SEALED, "%s", blocked));
+    return s->options.keep_unsealed ? unseal_check_tamper(s, true) : ERR_OK;
+}
+
+static enum err tend_key(struct unsealer *u, const struct round *r)
+{
+    struct cli *s = u->s;
+    const bool is_due = strstr(admin_socket_text(&r->status, "unseal_key_due"), u->key_id) != NULL;
+    const enum err obstacle = u->is_unsealed ? ERR_OK : check_sealed(s, r);
+    u->report.state = r->has_password ? UNSEAL_HAS_PASSWORD : UNSEAL_WORKS;
+    advance_trials(u, r,
+                   u->is_unsealed ? is_due && now_ms() >= u->next_proof_ms : obstacle == ERR_OK);
+    const enum err e = judge_trials(u, obstacle != ERR_OK);
+    if (s->options.service && u->is_unsealed && !is_due && u->report.up_count > 0) {
+        TRY(unseal_credential_delete(s, admin_socket_text(&r->status, "co_password_stamp")));
+    }
+    TRY(obstacle);
+    TRY(e);
+    REQUIRE(unseal_file_has_exactly(r->store.key, &u->ways),
+            cli_error(s, ERR_CONFIG, "the unseal key is still stored for a way that was removed"));
+    REQUIRE(!unseal_file_is_measured(r->store.key, &u->ways),
+            cli_error(s, ERR_CONFIG,
+                      "the unseal key is bound to boot measurements, which a Secure Boot or "
+                      "firmware update can change"));
+    return ERR_OK;
+}
+
+/* `setup` restarts the service, to learn whether the ways work inside its sandbox. */
+static void test_offer(struct unsealer *u, const struct round *r)
+{
+    struct unseal_report *report = &u->report;
+    if (u->s->options.service && r->store.offer != NULL && report->offer[0] == '\0') {
+        (void)snprintf(report->offer_problem, sizeof report->offer_problem, "%s",
+                       failure_of(unseal_store_test_offer(u->s, &r->store, &u->ways)));
+        (void)snprintf(report->offer, sizeof report->offer, "%s", unseal_file_id(r->store.offer));
+    }
+}
+
+/* -- the password -- */
+
+static enum err tend_password(struct unsealer *u, const struct round *r)
+{
+    const uint64_t version = admin_socket_number(&r->status, "cluster_version");
+    const struct unseal_renewal renewal = { .directory = u->directory, .ways = &u->ways };
+    struct chore *c = &u->conversion;
+    char circumstances[sizeof u->circumstances];
+    u->report.state = UNSEAL_HAS_PASSWORD;
+    if (!u->is_unsealed) {
+        return stored_password_unseal(u->s, &u->password, &r->status);
+    }
+    (void)snprintf(circumstances, sizeof circumstances, "%u %s", (unsigned)version,
+                   admin_socket_text(&r->status, "co_password_stamp"));
+    if (now_ms() < c->due_ms && strcmp(circumstances, u->circumstances) == 0) {
+        REQUIRE(c->failure[0] == '\0', cli_error(u->s, ERR_REFUSED, "%s", c->failure));
+        return ERR_OK;
+    }
+    memcpy(u->circumstances, circumstances, sizeof circumstances);
+    const enum err e = version >= COMMAND_WITH_UNSEAL_KEYS && r->has_ways
+                           ? stored_password_convert(u->s, &u->password, &r->status, renewal)
+                           : stored_password_test(u->s, &u->password, &r->status);
+    chore_done(c, failure_of(e));
+    return e;
+}
+
+/* A key that the core has lost was removed on purpose, which the password must not undo. */
+static bool needs_password(const struct unsealer *u, const struct round *r)
+{
+    if (!r->store.is_live) {
+        return r->store.key == NULL;
+    }
+    if (u->is_unsealed) {
+        return r->has_ways && !u->s->options.service &&
+               !unseal_file_has_exactly(r->store.key, &u->ways);
+    }
+    bool has_way = false;
+    for (unsigned i = 0; i < u->ways.count; i++) {
+        has_way = has_way || unseal_file_has(r->store.key, &u->ways.way[i]);
+    }
+    return !has_way;
+}
+
+/* -- a poll -- */
+
+/* Results hold only for the key and the ways that they came from. */
+static void read_ways(struct unsealer *u, struct round *r)
+{
+    struct ways ways;
+    const char *path = u->s->options.service ? NULL : getenv("RINGKEEP_UNSEAL_CONF");
+    const char *id = r->store.is_live ? unseal_file_id(r->store.key) : "";
+    r->has_ways = ways_read(u->s, path, &ways) == ERR_OK;
+    if (!memory_equal(&ways, &u->ways, sizeof ways) || strcmp(id, u->key_id) != 0) {
+        forget_trials(u);
+        memcpy(&u->ways, &ways, sizeof ways);
+        (void)snprintf(u->key_id, sizeof u->key_id, "%s", id);
+        u->conversion = (struct chore){ .due_ms = 0 };
+    }
+}
+
+/* So that a daemon which is compromised later cannot present another core. */
+static enum err pin_core(struct unsealer *u)
 {
     CHALLENGE_SCOPED c = { 0 };
-    PASSWORD_SCOPED password = { .size = 0 };
-    password_wipe(&u->refused);
-    if (!u->pinned) {
-        TRY(challenge_get(s, &c));
-        TRY(known_cores_check(s, &c.core));
-        u->pinned = true;
-    }
-    return read_password(s, &password);
-}
-
-static enum err check_attempts(struct cli *s, uint64_t reserved)
-{
-    REPLY_SCOPED r = { 0 };
-    TRY(query(s, "hsm roles", &r));
-    const uint64_t left = co_attempts(r.reply);
-    if (left > reserved) {
-        return ERR_OK;
-    }
-    return cli_error(s, ERR_REFUSED,
-                     "the CO has %u attempts left, which automatic unsealing does not use; "
-                     "correct the stored password, and run: ringkeep cluster unseal",
-                     (unsigned)left);
-}
-
-static enum err check_tamper(struct cli *s)
-{
-    REPLY_SCOPED r = { 0 };
-    TRY(query(s, "tamper show", &r));
-    const char *state = status_text(r.reply, "tamper");
-    if (state_tamper_of(state) != STATE_TAMPER_NONE) {
-        return cli_error(s, ERR_TAMPERED, "not unsealing, because the tamper state is '%s': %s",
-                         state, status_text(r.reply, "next"));
-    }
-    /* A disk image from before a tamper event learns of it only from the other members. */
-    if (strcmp(status_text(r.reply, "current"), "yes") != 0) {
-        return cli_error(s, ERR_NO_QUORUM,
-                         "waiting for a majority of the members; to unseal without one, run: "
-                         "ringkeep cluster unseal");
-    }
+    TRY(challenge_get(u->s, &c));
+    TRY(known_cores_check(u->s, &c.core));
+    u->pinned = true;
     return ERR_OK;
 }
 
-static bool is_duplicate(const struct cli_reply *status, const char *answer)
+static enum err tend(struct unsealer *u, struct round *r)
 {
-    return strcmp(status_text(status->reply, "duplicate"), answer) == 0;
-}
-
-static enum err check_original(struct cli *s, const struct cli_reply *status)
-{
-    REQUIRE(!is_duplicate(status, "yes"),
-            cli_error(s, ERR_SEALED,
-                      "not unsealing, because this machine is a copy of a running member: stop "
-                      "one of the two. To unseal the copy anyway, run: ringkeep cluster unseal"));
-    REQUIRE(!is_duplicate(status, "unknown"),
-            cli_error(s, ERR_BUSY,
-                      "not unsealing yet, because this member has a new address, and is still "
-                      "checking whether it is a copy"));
-    return ERR_OK;
-}
-
-/* -- --watch -- */
-
-static enum err unseal(struct cli *s, struct unsealer *u)
-{
-    REPLY_SCOPED r = { 0 };
-    __attribute__((cleanup(login_wipe))) struct cli_change login = { .role = ROLE_CO };
-    const struct cli_ask ask = { .command = s->command, .change = &login };
-    TRY(read_password(s, &login.present));
-    if (secret_equal(bytes_of(login.present.data, login.present.size),
-                     bytes_of(u->refused.data, u->refused.size))) {
-        return cli_error(s, u->refusal,
-                         "the stored CO password was refused (%s); waiting for its file to change",
-                         err_text(u->refusal));
+    struct cli *s = u->s;
+    if (u->is_unsealed && !u->pinned) {
+        TRY(pin_core(u));
     }
-    TRY(check_attempts(s, RESERVED_ATTEMPTS));
-    const enum err e = admin_command_ask(s, &ask, &r);
-    password_hint(s, e);
-    if (e == ERR_PIN_INCORRECT || e == ERR_PED_REQUIRED) {
-        u->refused = login.present;
-        u->refusal = e;
-    } else if (r.sent) {
-        u->sealed_ms = 0;
+    r->has_password = stored_password_exists(s);
+    read_ways(u, r);
+    if (u->is_unsealed && r->has_ways) {
+        test_offer(u, r);
     }
-    TRY(e);
-    cli_remark(s, "logged in with the stored CO password");
-    return ERR_OK;
+    if (r->has_password && needs_password(u, r)) {
+        forget_trials(u);
+        TRY(tend_password(u, r));
+        return r->has_ways ? ERR_OK : ERR_CONFIG;
+    }
+    u->conversion = (struct chore){ .due_ms = 0 };
+    REQUIRE(r->has_ways, ERR_CONFIG);
+    if (r->store.is_live) {
+        return tend_key(u, r);
+    }
+    REQUIRE(r->store.key == NULL,
+            cli_error(s, ERR_NOTFOUND, "the core does not have the unseal key in %s%s",
+                      r->store.path,
+                      s->options.service ? "" : "; delete that file to get a new key"));
+    return cli_error(s, ERR_NOTFOUND, "this member has no unseal key; to make one, %s",
+                     s->options.service ? "run: " UNSEAL_FIX
+                                        : "supply the CO password by --co-pin-file or --secrets");
 }
 
-static enum err poll_member(struct cli *s, struct unsealer *u)
+static void write_report(struct unsealer *u, const struct round *r, enum err e)
 {
-    REPLY_SCOPED r = { 0 };
-    const uint64_t since_ms = u->sealed_ms, now_ms = clock_mono_ms(clock_system());
-    u->sealed_ms = 0;
-    TRY(query(s, "status", &r));
-    const char *state = status_text(r.reply, "state");
+    struct unseal_report *report = &u->report;
+    const bool is_set_up = r->has_password || r->store.key != NULL ||
+                           admin_socket_text(&r->status, "unseal_key")[0] != '\0';
+    if (e != ERR_OK) {
+        report->state = is_set_up || !u->s->options.service ? UNSEAL_FAILS : UNSEAL_NOT_SET_UP;
+    }
+    (void)snprintf(report->problem, sizeof report->problem, "%s", failure_of(e));
+    (void)snprintf(report->key, sizeof report->key, "%s", u->key_id);
+    report->password_was_stored =
+        u->s->options.service &&
+        unseal_credential_was_current(admin_socket_text(&r->status, "co_password_stamp"));
+    const bool is_due =
+        !memory_equal(report, &u->written, sizeof *report) || now_ms() >= u->written_ms + REPORT_MS;
+    if (is_due && unseal_report_write(r->store.core_id, report) == ERR_OK) {
+        memcpy(&u->written, report, sizeof *report);
+        u->written_ms = now_ms();
+    }
+}
+
+static enum err poll_member(struct unsealer *u)
+{
+    __attribute__((cleanup(round_drop))) struct round r = { .has_ways = false };
+    const struct cli_ask ask = { .command = command_admin("status") };
+    enum state_member state = STATE_MEMBER_SILENT;
     char line[LIMIT_NAME];
-    (void)snprintf(line, sizeof line, "%s", state);
-    output_clean(line);
-    cli_remark(s, "member state: %s", line);
-    if (state_member_of(state) == STATE_MEMBER_AUTHORIZED) {
-        return prepare(s, u);
+    enum err e = admin_command_send(u->s, &ask, &r.status);
+    if (e == ERR_OK) {
+        (void)snprintf(line, sizeof line, "%s", admin_socket_text(&r.status, "state"));
+        output_clean(line);
+        cli_remark(u->s, "member state: %s", line);
+        state = state_member_of(line);
     }
-    if (state_member_of(state) != STATE_MEMBER_SEALED) {
+    u->is_unsealed = state == STATE_MEMBER_AUTHORIZED;
+    u->has_unsealed = false;
+    if (state != STATE_MEMBER_SEALED) {
+        u->password.sealed_ms = 0;
+    }
+    if (state != STATE_MEMBER_SEALED && !u->is_unsealed) {
+        forget_trials(u);
+        return e == ERR_OK ? ERR_BUSY : e;
+    }
+    if (u->is_unsealed && u->s->options.unattended) {
         return ERR_OK;
     }
-    TRY(check_original(s, &r));
-    TRY(check_tamper(s));
-    u->sealed_ms = since_ms != 0 ? since_ms : now_ms;
-    if (now_ms - u->sealed_ms < PEER_WAIT_MS) {
-        return ERR_OK;
+    u->report.up_count = u->report.down_count = 0;
+    e = unseal_store_load(u->s, u->directory, &r.status, &r.store);
+    if (e == ERR_OK) {
+        e = tend(u, &r);
     }
-    return unseal(s, u);
+    write_report(u, &r, e);
+    return e;
 }
+
+/* -- the loop -- */
+
+static struct unsealer unsealer; /* the signal handler needs it */
 
 static void on_stop(int number)
 {
     (void)number;
+    for (unsigned i = 0; i < UNSEAL_WAYS; i++) {
+        if (unsealer.trial[i].run.pid > 0) {
+            (void)kill(-unsealer.trial[i].run.pid, SIGKILL);
+        }
+    }
     _exit(0);
 }
 
-/* Polls until a signal arrives. A round's messages are printed unless they repeat the last. */
+static bool is_trying(const struct unsealer *u)
+{
+    bool any = false;
+    for (unsigned i = 0; i < UNSEAL_WAYS; i++) {
+        any = any || u->trial[i].is_started;
+    }
+    return any;
+}
+
+/* Returns early when a way has answered. */
+static void await_poll(struct unsealer *u)
+{
+    const uint64_t end_ms = now_ms() + POLL_MS;
+    if (!is_trying(u)) {
+        (void)poll(NULL, 0, POLL_MS);
+        while (getpid() == 1 && waitpid(-1, NULL, WNOHANG) > 0) {
+            /* A container's first process inherits the children of a way's commands. */
+        }
+        return;
+    }
+    for (bool has_ended = false; !has_ended && now_ms() < end_ms;) {
+        (void)poll(NULL, 0, WAY_POLL_MS);
+        for (unsigned i = 0; i < UNSEAL_WAYS; i++) {
+            has_ended = (u->trial[i].run.pid != 0 && way_has_ended(&u->trial[i].run)) || has_ended;
+        }
+    }
+}
+
+/* A poll's messages are printed unless they repeat the last. */
+static enum err poll_quietly(struct unsealer *u, char previous[LOG_SIZE])
+{
+    char text[LOG_SIZE] = "";
+    FILE *log = u->s->err, *messages = fmemopen(text, sizeof text - 1, "w");
+    REQUIRE(messages != NULL, ERR_NOMEM);
+    cli_forget_error();
+    u->s->err = messages;
+    const enum err e = poll_member(u);
+    u->s->err = log;
+    (void)fclose(messages);
+    if (strcmp(text, previous) != 0) {
+        (void)fputs(text, log);
+        memcpy(previous, text, LOG_SIZE);
+    }
+    return e;
+}
+
 static enum err keep_unsealed(struct cli *s)
 {
-    __attribute__((cleanup(unsealer_wipe))) struct unsealer u = { 0 };
-    char previous[REPORT_SIZE] = "";
-    FILE *log = s->err;
-    (void)signal(SIGTERM, on_stop); /* a container's first process has no default actions */
-    (void)signal(SIGINT, on_stop);
+    struct unsealer *u = &unsealer;
+    struct admin_link link = cli_link(s);
+    char previous[LOG_SIZE] = "", pins[PATH_MAX];
+    *u = (struct unsealer){ .s = s };
+    TRY(cli_report(s, admin_cores_file(&link, pins), &link.failure));
+    (void)snprintf(u->directory, sizeof u->directory, "%s", dirname(pins));
+    if (!s->options.unattended) {
+        (void)signal(SIGTERM, on_stop); /* a container's first process has no default actions */
+        (void)signal(SIGINT, on_stop);
+    }
     for (;;) {
-        char report[REPORT_SIZE] = "";
-        FILE *round = fmemopen(report, sizeof report - 1, "w");
-        if (round == NULL) {
-            return ERR_NOMEM;
+        const enum err e = poll_quietly(u, previous);
+        if (s->options.unattended && (u->is_unsealed || u->has_unsealed)) {
+            forget_trials(u);
+            return output_ok(s);
         }
-        s->err = round;
-        (void)poll_member(s, &u);
-        s->err = log;
-        (void)fclose(round);
-        if (strcmp(report, previous) != 0) {
-            (void)fputs(report, log);
-            memcpy(previous, report, sizeof previous);
+        if (s->options.unattended && e != ERR_OK && !is_trying(u)) {
+            return e == ERR_PIN_WAIT ? ERR_BUSY : e; /* that exit code asks for another try */
         }
-        (void)sleep(POLL_S);
+        await_poll(u);
     }
-}
-
-/* -- --unattended -- */
-
-/* Whether a peer has unsealed the member or a majority has admitted it, which no copy achieves. */
-static enum err is_admitted(struct cli *s, bool *admitted)
-{
-    REPLY_SCOPED status = { 0 };
-    REPLY_SCOPED tamper = { 0 };
-    TRY(query(s, "status", &status));
-    const enum state_member state = state_member_of(status_text(status.reply, "state"));
-    *admitted = state != STATE_MEMBER_SEALED && state != STATE_MEMBER_SILENT;
-    if (state == STATE_MEMBER_SEALED) {
-        TRY(query(s, "tamper show", &tamper));
-        *admitted = strcmp(status_text(tamper.reply, "current"), "yes") == 0;
-    }
-    return ERR_OK;
-}
-
-/* A copy that has just started does not know it yet. The wait is limited, because after a power
- * failure the other members may stay down. */
-static enum err await_peers(struct cli *s)
-{
-    const uint64_t end_ms = clock_mono_ms(clock_system()) + PEER_WAIT_MS;
-    for (;;) {
-        bool admitted = false;
-        TRY(is_admitted(s, &admitted));
-        if (admitted || clock_mono_ms(clock_system()) >= end_ms) {
-            return ERR_OK;
-        }
-        (void)poll(NULL, 0, VERDICT_POLL_MS);
-    }
-}
-
-/* Only a password that systemd has decrypted says anything about the credential. */
-static bool uses_credential(struct cli *s)
-{
-    const struct cli_source *source = options_source(&s->options, "co");
-    const char *directory = getenv("CREDENTIALS_DIRECTORY");
-    char path[CLI_PATH];
-    (void)snprintf(path, sizeof path, "%s/co", directory != NULL ? directory : "");
-    return directory != NULL && source != NULL && source->file != NULL &&
-           strcmp(source->file, path) == 0;
-}
-
-/* A sealed member tries an outdated password once, because the CO may have returned to it, but
- * never locks the CO with it. An untried credential, as after an upgrade, may use any attempt: the
- * note of its refusal keeps it from using a second. */
-static enum err check_password(struct cli *s, enum unseal_password known, bool sealed)
-{
-    const char *first = sealed ? "ringkeep cluster unseal && " : "";
-    REQUIRE(known != UNSEAL_REFUSED && (sealed || known != UNSEAL_OUTDATED),
-            cli_error(s, ERR_PIN_INCORRECT,
-                      "the stored CO password is wrong or outdated, and is not tried again; run: "
-                      "%s%s",
-                      first, UNSEAL_FIX));
-    if (known == UNSEAL_OUTDATED) {
-        return check_attempts(s, 1);
-    }
-    return uses_credential(s) ? ERR_OK : check_attempts(s, RESERVED_ATTEMPTS);
-}
-
-static void note_login(struct cli *s, struct unseal_login *login, enum err result)
-{
-    login->accepted = result == ERR_OK;
-    if ((login->accepted || result == ERR_PIN_INCORRECT) && unseal_login_note(login) != ERR_OK) {
-        cli_warning(s, "cannot record this login in %s", UNSEAL_STATE_DIRECTORY);
-    }
-}
-
-static enum err unseal_unattended(struct cli *s)
-{
-    REPLY_SCOPED status = { 0 };
-    CHALLENGE_SCOPED own = { 0 };
-    struct unseal_login login;
-    TRY(await_peers(s));
-    TRY(query(s, "status", &status));
-    const bool sealed =
-        state_member_of(status_text(status.reply, "state")) != STATE_MEMBER_AUTHORIZED;
-    if (sealed) {
-        TRY(check_original(s, &status));
-    }
-    TRY(challenge_get(s, &own));
-    unseal_login_begin(&login, own.core.id_pub, status_text(status.reply, "co_password_stamp"));
-    const bool is_noted = uses_credential(s) && login.stamp[0] != '\0';
-    const enum unseal_password known = is_noted ? unseal_login_predict(&login) : UNSEAL_UNTRIED;
-    TRY(check_password(s, known, sealed));
-    const enum err e = admin_command_run(s);
-    if (is_noted) {
-        note_login(s, &login, e);
-    }
-    return e == ERR_PIN_WAIT ? ERR_BUSY : e; /* with that exit code, systemd tries again */
 }
 
 enum err cli_cluster_authorize(struct cli *s)
 {
     const struct cli_options *o = &s->options;
-    REQUIRE(
-        o->keep_unsealed + o->unattended + o->test_credential <= 1,
-        cli_error(s, ERR_USAGE, "give only one of --watch, --unattended and --test-credential"));
-    REQUIRE(!s->seals || !(o->unattended || o->test_credential),
-            cli_error(s, ERR_USAGE, "'seal' takes neither --unattended nor --test-credential"));
-    if (o->test_credential) {
-        return unseal_service_test(s);
-    }
-    if (o->unattended) {
-        return unseal_unattended(s);
-    }
-    if (!s->options.keep_unsealed) {
+    const struct cli_source *source = options_source(o, "co");
+    const int modes = o->keep_unsealed + o->unattended + o->service;
+    if (modes == 0) {
         return admin_command_run(s);
     }
-    const struct cli_source *source = options_source(&s->options, "co");
-    if ((source != NULL ? source->file : s->options.secrets) == NULL || ped_replaces(s, "co")) {
-        return cli_error(s, ERR_USAGE,
-                         "--watch reads the CO password whenever it needs it: give --co-pin-file "
-                         "FILE or --secrets FILE");
-    }
-    if (s->seals || output_is_json(s)) {
-        return cli_error(s, ERR_USAGE, "--watch only writes a log: omit --json and 'seal'");
-    }
+    REQUIRE(modes == 1,
+            cli_error(s, ERR_USAGE, "give only one of --watch, --unattended and --service"));
+    REQUIRE((source == NULL || source->file != NULL) && !ped_replaces(s, "co"),
+            cli_error(s, ERR_USAGE,
+                      "automatic unsealing reads the CO password whenever it needs it: give "
+                      "--co-pin-file FILE or --secrets FILE"));
+    REQUIRE(
+        !s->seals && (o->unattended || !output_is_json(s)),
+        cli_error(s, ERR_USAGE, "automatic unsealing only writes a log: omit --json and 'seal'"));
     return keep_unsealed(s);
 }

@@ -1,20 +1,15 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Writes and tests the credential of automatic unsealing, by running systemd-creds. */
-#include "host/tpm.h"
+/* Keeps the service's pin, and writes, reads and deletes a stored CO password. */
 #include "cli/member/unseal_service.h"
 
+#include <errno.h>
 #include <fcntl.h>
-#include <string.h>
 #include <unistd.h>
 
-#include "base/child.h"
-#include "base/crypt/systemd_credential.h"
 #include "base/file.h"
+#include "cli/member/unseal_way.h"
 
-#define NEW_CREDENTIAL UNSEAL_CREDENTIAL ".new"
-#define DECRYPT_MS 60000u /* a TPM can take many seconds to derive its primary key */
-#define CREDENTIAL_MAX 65536u
-#define FIRST_LINE 80u
+#define FORMER_STAMP UNSEAL_STATE_DIRECTORY "/former-password-stamp"
 
 void unseal_service_pin(const struct cli *s, const struct known_core *core)
 {
@@ -32,65 +27,58 @@ void unseal_service_pin(const struct cli *s, const struct known_core *core)
     }
 }
 
-static bool opens(const char *path)
+static enum err decrypt(struct cli *s, struct bytes credential, struct cli_password *out)
 {
-    const char *const decrypt[] = { "systemd-creds", "decrypt", "--name=co", path, "-", NULL };
-    FD_SCOPED nowhere = open("/dev/null", O_WRONLY | O_CLOEXEC);
-    const struct child_options child = { .argv = decrypt, .stdio = { -1, nowhere, -1 } };
-    pid_t pid = 0;
-    int status = -1;
-    return nowhere >= 0 && child_start(&child, &pid) == 0 && child_wait(pid, DECRYPT_MS, &status) &&
-           status == 0;
+    WAY_RUN_SCOPED run = { 0 };
+    way_start_systemd_decrypt(&run, "co", credential);
+    REQUIRE(way_finish(&run),
+            cli_error(s, ERR_REFUSED, "systemd cannot decrypt the stored CO password: %s",
+                      run.failure));
+    const struct bytes text = way_output(&run);
+    out->size = text.size - (text.data[text.size - 1] == '\n' ? 1 : 0);
+    REQUIRE(out->size <= LIMIT_PASSWORD, ERR_PIN_LENGTH);
+    memcpy(out->data, text.data, out->size);
+    return ERR_OK;
 }
 
-bool unseal_service_store(struct cli *s, const struct cli_password *p)
+enum err unseal_credential_store(struct cli *s, const struct cli_password *p)
 {
-    static const char path[] = NEW_CREDENTIAL;
-    BUF_SCOPED text = { 0 };
-    char pcrs[32];
-    (void)snprintf(pcrs, sizeof pcrs, "--tpm2-pcrs=%u", TPM_PCR_CONSTANT);
-    const char *const encrypt[] = {
-        "systemd-creds", "encrypt", "--name=co", pcrs, "-", path, NULL
-    };
-    const mode_t mask = umask(0077);
-    const bool stored =
-        child_run(encrypt, p->data, p->size) && opens(path) &&
-        cli_file_read(s, path, CREDENTIAL_MAX, &text) == ERR_OK &&
-        cli_file_write(s, UNSEAL_CREDENTIAL, buf_bytes(&text), 0600, true) == ERR_OK;
-    (void)umask(mask);
-    (void)unlink(path);
-    return stored;
+    WAY_RUN_SCOPED run = { 0 };
+    PASSWORD_SCOPED again = { .size = 0 };
+    way_start_systemd_encrypt(&run, "co", 0, bytes_of(p->data, p->size));
+    REQUIRE(way_finish(&run),
+            cli_error(s, ERR_IO, "systemd cannot encrypt the CO password: %s", run.failure));
+    TRY(decrypt(s, way_output(&run), &again));
+    return cli_file_write(s, UNSEAL_CREDENTIAL, way_output(&run), 0600, true);
 }
 
-static enum unseal_trial try_credential(void)
+enum err unseal_credential_read(struct cli *s, struct cli_password *out, uint64_t *pcrs)
 {
-    uint8_t line[FIRST_LINE];
-    size_t size = 0;
-    FD_SCOPED fd = open(UNSEAL_CREDENTIAL, O_RDONLY | O_CLOEXEC);
-    if (fd < 0 || file_read(fd, line, sizeof line, &size) != ERR_OK || !opens(UNSEAL_CREDENTIAL)) {
-        return UNSEAL_DOES_NOT_OPEN;
+    BUF_SCOPED credential = { 0 };
+    TRY(cli_file_read(s, UNSEAL_CREDENTIAL, WAY_OUTPUT_MAX, &credential));
+    *pcrs = way_systemd_pcrs(buf_bytes(&credential));
+    return decrypt(s, buf_bytes(&credential), out);
+}
+
+enum err unseal_credential_delete(struct cli *s, const char *stamp)
+{
+    if (access(UNSEAL_CREDENTIAL, F_OK) != 0) {
+        return ERR_OK;
     }
-    const uint64_t pcrs = systemd_credential_pcrs(bytes_of(line, size));
-    return (pcrs & ~(UINT64_C(1) << TPM_PCR_CONSTANT)) != 0 ? UNSEAL_OPENS_BY_PCRS : UNSEAL_OPENS;
+    REQUIRE(file_replace(FORMER_STAMP, bytes_of_text(stamp), 0600) == ERR_OK &&
+                file_erase(UNSEAL_CREDENTIAL) == ERR_OK &&
+                (unlink(UNSEAL_CREDENTIAL) == 0 || errno == ENOENT) &&
+                file_sync_name(UNSEAL_CREDENTIAL) == ERR_OK,
+            cli_error(s, ERR_IO, "cannot delete the stored CO password %s: %s", UNSEAL_CREDENTIAL,
+                      strerror(errno)));
+    cli_remark(s, "deleted the stored CO password, which the unseal key replaces");
+    return ERR_OK;
 }
 
-enum err unseal_service_test(struct cli *s)
+bool unseal_credential_was_current(const char *stamp)
 {
-    char credential[UNSEAL_TEXT];
-    unseal_credential_id(credential);
-    REQUIRE(geteuid() == 0 && credential[0] != '\0',
-            cli_error(s, ERR_USAGE, "--test-credential needs root, on a member that has run: %s",
-                      UNSEAL_FIX));
-    const enum unseal_trial result = try_credential();
-    TRY(unseal_trial_note(credential, result));
-    REQUIRE(result != UNSEAL_DOES_NOT_OPEN,
-            cli_error(s, ERR_REFUSED, "systemd cannot decrypt the stored CO password; run: %s",
-                      UNSEAL_FIX));
-    if (result == UNSEAL_OPENS_BY_PCRS) {
-        cli_warning(s,
-                    "the stored CO password is bound to boot measurements, which an update can "
-                    "change; run: %s",
-                    UNSEAL_FIX);
-    }
-    return output_ok(s);
+    BUF_SCOPED former = { 0 };
+    FD_SCOPED fd = open(FORMER_STAMP, O_RDONLY | O_CLOEXEC);
+    return fd >= 0 && stamp[0] != '\0' && buf_read(&former, fd, LIMIT_NAME) == ERR_OK &&
+           bytes_equal(buf_bytes(&former), bytes_of_text(stamp));
 }

@@ -34,6 +34,9 @@ enum err setup_host_check(struct setup *x)
                          "setup: --audit-to and --auto-unseal need a member that systemd runs; see "
                          "the manual's pages on the audit log and on unsealing");
     }
+    if (o->auto_unseal) {
+        TRY(setup_unseal_check(x->s));
+    }
     return setup_services_check_packages(x);
 }
 
@@ -154,7 +157,7 @@ enum err setup_host_configure(struct setup *x)
 enum err setup_host_finish(struct setup *x, struct apply *a)
 {
     if (x->s->options.auto_unseal) {
-        TRY(setup_unseal_store(x->s, a));
+        TRY(setup_unseal(x, a));
     }
     return setup_services_finish(x, a); /* last, because it depends on another machine */
 }

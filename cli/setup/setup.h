@@ -170,7 +170,8 @@ enum err setup_host_finish(struct setup *x, struct apply *a) MUST_USE; /* once i
 void setup_host_print(const struct cli *s); /* the options, as arguments of ssh */
 
 /* -- unseal.c -- */
-enum err setup_unseal_store(struct cli *s, struct apply *a) MUST_USE;
+enum err setup_unseal_check(struct cli *s) MUST_USE;
+enum err setup_unseal(struct setup *x, struct apply *a) MUST_USE;
 
 /* -- services.c, the parts of those steps for --audit-to and --monitoring -- */
 enum err setup_services_check(struct setup *x) MUST_USE;

@@ -63,10 +63,10 @@ install: programs install-client
 	$(if $(CRYPTO_MB_MADE),install -m 644 $(CRYPTO_MB)/usr/lib/$(MACHINE)-linux-gnu/libcrypto_mb.so.11 $(DESTDIR)$(PREFIX)/libexec/ringkeep)
 	install -m 644 deploy/package/ringkeepd.conf.example $(DESTDIR)$(DOCS)/examples
 	install -d $(DESTDIR)$(UNITS) $(DESTDIR)$(PREFIX)/lib/sysusers.d
-	for unit in ringkeep ringkeep-authorize ringkeep-authorize-check ringkeep-tamper@ ringkeep-people; do sed 's|@LIBEXEC@|$(PREFIX)/libexec/ringkeep|g; s|@BIN@|$(PREFIX)/bin|; s|@DOC@|$(DOCS)|' \
+	for unit in ringkeep ringkeep-authorize ringkeep-tamper@ ringkeep-people; do sed 's|@LIBEXEC@|$(PREFIX)/libexec/ringkeep|g; s|@BIN@|$(PREFIX)/bin|; s|@DOC@|$(DOCS)|' \
 	  deploy/package/$$unit.service.in >$(DESTDIR)$(UNITS)/$$unit.service; done
 	install -m 755 deploy/package/ringkeep-tamper $(DESTDIR)$(PREFIX)/libexec/ringkeep
-	install -m 644 deploy/package/ringkeep-people.path deploy/package/ringkeep-authorize-check.timer $(DESTDIR)$(UNITS)
+	install -m 644 deploy/package/ringkeep-people.path $(DESTDIR)$(UNITS)
 	install -m 644 deploy/package/ringkeep-people.sshd.conf $(DESTDIR)$(DOCS)/examples
 	sed -i 's|/usr/libexec/|$(PREFIX)/libexec/|' $(DESTDIR)$(DOCS)/examples/ringkeep-people.sshd.conf
 	install -m 644 deploy/package/ringkeep.sysusers $(DESTDIR)$(PREFIX)/lib/sysusers.d/ringkeep.conf

@@ -1,7 +1,8 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
 # `make service-test [RELEASE=12|13]`: builds this tree's and the last release's packages in that Debian release,
-# creates a minimal root file system for it, and runs systemd_service, with its slow checks, and production_long there.
+# creates a minimal root file system for it, and runs systemd_service, with its slow checks, systemd_unseal_long and
+# production_long there.
 # shellcheck source=deploy/lib.sh
 . "$(dirname "$0")/../../deploy/lib.sh"
 # shellcheck source=tests/lib/release_root.sh
@@ -31,9 +32,9 @@ export SERVICE_PACKAGES RELEASED_PACKAGES=$released/build/deb RELEASE=$release W
     . "$repo/tests/lib/service.sh"
     why=$(service_unavailable_reason)
     [ -z "$why" ] || fail "no machines can be made here: $why"
-    SERVICE_MORE="ca-certificates rsyslog rsyslog-relp rsyslog-openssl snmp openssh-server openssh-client libnss-extrausers swtpm tpm2-tools libtss2-tcti-swtpm0" \
+    SERVICE_MORE="ca-certificates rsyslog rsyslog-relp rsyslog-openssl snmp openssh-server openssh-client libnss-extrausers swtpm tpm2-tools libtss2-tcti-swtpm0 clevis tang" \
         service_root "$release" {"$SERVICE_PACKAGES","$RELEASED_PACKAGES"}/*.deb
 )
-for name in systemd_service production_long; do
+for name in systemd_service systemd_unseal_long production_long; do
     RINGKEEP_TEST_BUILD=$BUILD unshare --net sh -c 'ip link set lo up && exec "$0"' "$repo"/tests/e2e/*/"$name.sh"
 done

@@ -4,7 +4,7 @@
 
 # Slow tests of code that rarely changes, the slowest short forms of release stages, the timing analyses, and the tests that
 # build the last release. Like the scripts named *_long, they run before a release.
-rare=(other_debian benchmarks libraft_workarounds spin_models systemd_service client_programs damage_short key_sequences
+rare=(other_debian benchmarks libraft_workarounds spin_models systemd_service systemd_unseal_long client_programs damage_short key_sequences
     lifecycle_short oracle_compare oracle_decrypt oracle_field oracle_keyrings oracle_nonce oracle_timing released_clusters
     rolling_upgrade)
 # Tests that build the product a second time, or an image of it. Each has a release stage of its own.

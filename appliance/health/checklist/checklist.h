@@ -32,7 +32,7 @@ void checklist_put_next(struct admin_request *r);
 void checklist_put_next_watched(struct admin_request *r);
 /* Returns "connected", "gone" or "unknown". */
 const char *checklist_gateway_presence(const struct appliance *a, const char *name);
-/* Adds a notice that names the members whose automatic unsealing needs the new password. */
-void checklist_put_new_co_password(struct admin_request *r, bool is_reset);
+/* Adds the step that says why automatic unsealing leaves this member sealed. */
+void checklist_put_next_sealed(struct admin_request *r);
 
 #endif

@@ -68,7 +68,6 @@ static void on_roles(void *arg, enum err e, const struct core_reply *reply)
     const struct bytes roles = reply->section[CORE_OUT(ROLE_STATUS, roles)];
     c->reading.has_auditor = (role_of(roles, ROLE_AUDITOR).flags & CORE_ROLE_EXISTS) != 0;
     c->reading.auditor_is_locked = role_of(roles, ROLE_AUDITOR).wait_s != 0;
-    c->reading.co_is_locked = (role_of(roles, ROLE_CO).flags & CORE_ROLE_LOCKED) != 0;
     c->reading.has_cluster_auditor = (reply->number & KEYMGR_ALL_MEMBERS) != 0;
     ask_core(c, CORE_POLICIES, on_policies);
 }

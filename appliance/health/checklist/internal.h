@@ -100,7 +100,7 @@ struct checklist {
     } mark;
     struct core_facts {
         uint64_t read_ms; /* when the reading began, or 0 */
-        bool has_auditor, has_cluster_auditor, auditor_is_locked, co_is_locked;
+        bool has_auditor, has_cluster_auditor, auditor_is_locked;
         struct policy_set policies;
     } core, reading;
     struct surveyed member[LIMIT_MEMBERS];
@@ -212,6 +212,7 @@ struct verdict {
     bool incomplete; /* something could not be examined */
     bool differs;    /* the members are not all alike */
     bool imminent;   /* an ordinary event would cause a loss, however the members compare */
+    bool is_advice;  /* the protection works, so the finding is no lapse */
     enum fix_where where;
     char members[CHECKLIST_NAMES], problem[CHECKLIST_TEXT], fix[CHECKLIST_TEXT];
     char examined[CHECKLIST_TEXT];
@@ -272,6 +273,8 @@ enum err scrape_put_targets(struct admin_request *r,
 /* -- judge_members.c, judge_unsealing.c -- */
 
 void examine_auto_unseal(struct checklist *c, struct remark *r);
+/* Advises a new CO password, once no member stores the present one any more. */
+void unsealing_put_advice(struct admin_request *r, const struct evidence *e);
 
 /* -- lapses.c -- */
 

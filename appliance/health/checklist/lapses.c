@@ -81,6 +81,9 @@ static void put_step(struct admin_request *r, const struct verdict *v)
     if (check_at(v->id)->judge == judge_each || (builds_on_each && !v->imminent)) {
         contrast = v->differs ? ", unlike on other members" : ", so this protection has lapsed";
     }
+    if (v->is_advice) {
+        f.severity = FINDING_ADVICE;
+    }
     f.ending = v->where == FIX_THERE ? FINDING_RUN_THERE : FINDING_RUN;
     admin_step(r, f, "%s%s; accept that with 'ringkeep status --accept %s', %s", v->problem,
                contrast, f.id, v->where == FIX_THERE ? "" : "or ");
@@ -105,11 +108,14 @@ static unsigned find_lapses(const struct appliance *a, struct admin_request *r)
         const struct marks marks = marks_of(view, check_at(id)->name);
         const bool lapsed = v.differs || v.imminent || (v.found && marks.passed);
         if (lapsed && !marks.accepted) {
-            count++;
+            count += v.is_advice ? 0 : 1;
             if (r != NULL) {
                 put_step(r, &v);
             }
         }
+    }
+    if (r != NULL) {
+        unsealing_put_advice(r, &e);
     }
     return count;
 }

@@ -13,7 +13,7 @@
 # shellcheck source=tests/lib/rsyslog.sh
 . "$here/tests/lib/rsyslog.sh"
 { command -v rsyslogd >/dev/null && clock_shift_begin; } || { skip "the checklist" "it needs rsyslogd, root and an overlay file system"; e2e_finish; }
-trap 'rsyslog_end; e2e_end' EXIT
+trap 'stop_service; rsyslog_end; e2e_end' EXIT
 cd "$DIR" || exit
 as_po=(--po-pin-file "$(pin po)") as_auditor=(--auditor-pin-file "$(pin auditor)")
 restart() { stop_member "$1" && start_member "$@" && wait_ok 60 "$1" all_connected; }
@@ -50,8 +50,8 @@ has_advanced() { [ "$(member_field m1 applied)" -gt "$applied" ]; }
 own_machine && machine_member m2 && store_by_hand co
 t "a password without its service unseals nothing" finds auto-unseal "m1 m2 m3"
 enable ringkeep.service ringkeep-authorize
-t "the service logs in" run_service
-t "the service unseals only the machine's member" finds auto-unseal "m1 m3"
+t "the service starts" run_service
+t "the service unseals only the machine's member" wait_ok 20 "a key" finds auto-unseal "m1 m3"
 t "the cluster notes that" wait_ok 20 "a command" has_advanced
 
 mv m3/core/mtk m3/mtk
@@ -69,7 +69,7 @@ t "the clocks agree" result_is clocks passed
 clock_shift 10
 t "a clock that is ten seconds ahead is a finding" result_is clocks finding
 clock_shift 0
-rm /etc/ringkeep/co.cred
+stop_service && rm /etc/systemd/system/ringkeep.service.wants/ringkeep-authorize.service
 t "a protection that no member has any more has lapsed" reports m1 "so this protection has lapsed"
 t "the PO accepts one of two lapses" po m1 status --accept mtk
 t "the metric counts the other" wait_ok 20 "the metric" lapses_are 1

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# A new CO password ends automatic unsealing. The change, status and the checklist say so, without a login attempt.
+# `setup --auto-unseal` gives a member an unseal key, which outlasts a new CO password, and ends with one command.
 # shellcheck source=tests/lib/clock_shift.sh
 . "$(dirname "$0")/../../lib/clock_shift.sh"
 # shellcheck source=tests/lib/e2e.sh
@@ -10,17 +10,11 @@
 # shellcheck source=tests/lib/auto_unseal.sh
 . "$here/tests/lib/auto_unseal.sh"
 { clock_shift_begin && own_machine; } || { skip "automatic unsealing" "it needs root and an overlay file system"; e2e_finish; }
-t "one member is up" eval 'MEMBERS=1 up && machine_member m1 && new_pin second && new_pin third'
-t "a change says nothing of a service that is not set up" prints_no unsealing eval 'change_co co second 2>&1'
-t "automatic unsealing is set up" set_up m1 second
-t "the change names the member and the command" \
-    refused_text 0 "previous CO password on m1; .* run: ringkeep setup --auto-unseal" change_co second third
-t "the checklist reports it" wait_ok 20 "the finding" says auto-unseal "outdated CO password on m1"
-t "status reports it" reports m1 "automatic unsealing has an outdated CO password on m1"
-t "its summary has the command on one line" refused_text 0 "^ *or run there: ringkeep setup --auto-unseal$" admin m1 status
-t "the service leaves the outdated password untried" refused_text 4 "is not tried again" run_service
-t "none of that has cost an attempt" co_attempts_are m1 10
-t "the fix stores the new password" with_systemd fixes auto-unseal --co-pin-file "$(pin third)"
-t "the check fails after a change, and passes after its fix" \
-    with_systemd breaks auto-unseal "outdated CO password" change_co third co -- --co-pin-file "$(pin co)"
+t "one member is up" eval 'MEMBERS=1 up && machine_member m1 && new_pin second'
+t "automatic unsealing is set up" set_up m1 co
+t "no password is stored" test ! -e /etc/ringkeep/co.cred
+t "the CO password changes" change_co co second
+t "the member unseals itself" unseals
+t "the check fails without the key, and passes after its fix" with_systemd breaks auto-unseal "the core does not have the unseal key" \
+    admin m1 cluster remove-unseal-key -- --co-pin-file "$(pin second)"
 e2e_finish

@@ -136,12 +136,12 @@ restarts() {
 t "systemd restarts a killed launcher" restarts
 
 # -- only in make service-test ---------------------------------------------------------------
-alone() { # alone COUNT: restarts all members together; ringkeep-authorize must then have run COUNT times
+alone() { # restarts all members together; m1's unseal key must then unseal them
     local m
     for m in m1 m2 m3; do on "$m" systemctl stop ringkeep || return 1; done
     for m in m1 m2 m3; do on "$m" systemctl start ringkeep || return 1; done
     for m in m1 m2 m3; do wait_ok 60 "$m authorized" all_well "$m" || { on m1 journalctl -u ringkeep-authorize --no-pager | tail; return 1; }; done
-    [ "$(on m1 journalctl -u ringkeep-authorize --no-pager | grep -c "Finished")" -eq "$1" ]
+    is "$(on m1 ringkeep --json status | json 'd["unsealed_by_key"]')" yes
 }
 # Starts a software TPM, which systemd uses like a hardware one.
 tpm() { # tpm PORT
@@ -149,22 +149,18 @@ tpm() { # tpm PORT
         --server type=tcp,port=$1 --ctrl type=tcp,port=$(($1 + 1))"
 }
 tpms() { on m1 apt-get install swtpm tpm2-tools libtss2-tcti-swtpm0 && tpm 2321 && tpm 2331; }
-sealed() { # runs the documented command, selecting the TPM that systemd-creds would normally detect
-    type_line m1 "$(page "systemd-ask-password" | sed -n "1s/systemd-creds encrypt/$(tpm_at 2321) & --with-key=host+tpm2/p")"
-}
-opens() { on m1 env "$(tpm_at "$1")" systemd-creds decrypt --name=co /etc/ringkeep/co.cred -; }
-bound() { opens 2321 && ! opens 2331; }
-test_uses_tpm() { # test_uses_tpm PORT: a software TPM is on the network, which the unit's sandbox hides
-    on m1 sh -c 'cd /etc/systemd/system && mkdir -p ringkeep-authorize-check.service.d &&
-        cat >ringkeep-authorize-check.service.d/tpm.conf && systemctl daemon-reload' <<END
-[Service]
-Environment=$(tpm_at "$1")
-PrivateNetwork=no
-RestrictAddressFamilies=AF_INET AF_INET6
+# Selects the TPM that systemd-creds would normally detect. Without the kernel's resource manager, it keeps earlier sessions.
+sealed() {
+    on m1 sh -c 'cat >/etc/ringkeep/unseal.conf' <<END
+[way tpm]
+encrypt = systemd-creds encrypt --with-key=host+tpm2 --tpm2-pcrs=22 --name=x - -
+decrypt = echo -l -s -t | xargs -n 1 tpm2_flushcontext --tcti "\$SYSTEMD_TPM2_DEVICE" && systemd-creds decrypt --name=x - -
 END
-    # Without the kernel's resource manager, earlier decryptions leave their sessions in the TPM.
-    on m1 sh -ec "for kind in -l -s -t; do tpm2_flushcontext --tcti swtpm:port=$1 \$kind; done"
-    on m1 systemctl restart ringkeep-authorize-check.service
+    service_uses_tpm 2321 && type_line m1 "$(tpm_at 2321) ringkeep setup --auto-unseal"
+}
+service_uses_tpm() { # service_uses_tpm PORT
+    on m1 sh -c 'cd /etc/systemd/system && mkdir -p ringkeep-authorize.service.d && cat >ringkeep-authorize.service.d/tpm.conf &&
+        systemctl daemon-reload && systemctl restart ringkeep-authorize' <<<"[Service]"$'\n'"Environment=$(tpm_at "$1")"
 }
 unsealing() { on "$1" ringkeep --json status --production | json '[r["result"] + " " + r["problem"] for r in d["rows"] if r["check"] == "auto-unseal"][0]'; }
 unsealing_is() { unsealing "$1" | tee /dev/stderr | grep -E "$2"; } # unsealing_is MEMBER PATTERN
@@ -219,17 +215,15 @@ if [ -n "${WHOLE:-}" ]; then
     t "alice's account is deleted" type_line m2 "ringkeep account delete alice"
     t "the deleted account's Unix user is removed" wait_ok 20 "no user" no_user
     t "sshd refuses the deleted account" refused 255 on m2 ssh alice@m1 member list
-    types m1 "systemd-ask-password"
-    t "a CO password stored with systemd-creds unseals the cluster unattended" alone 1
-    t "the service's login proves that password" unsealing_becomes m1 "^finding automatic unsealing is not set up on m2, m3$"
-    t "the service has started its timer" on m1 systemctl is-active ringkeep-authorize-check.timer
+    t "m1 gets an unseal key" type_line m1 "ringkeep setup --auto-unseal"
+    t "it unseals the cluster unattended" alone
+    t "the checklist misses it on the others" unsealing_becomes m1 "^finding automatic unsealing is not set up on m2, m3$"
     t "two software TPMs start" tpms
-    t "the CO password is sealed to the first TPM" sealed
-    t "the TPM-sealed password unseals the cluster unattended" alone 2
-    t "the second TPM cannot decrypt the password" bound
-    t "the timer's test fails with that TPM" refused 1 test_uses_tpm 2331
-    t "the checklist reports that" unsealing_becomes m1 "cannot decrypt the credential of automatic unsealing on m1"
-    t "the test succeeds with the first TPM" test_uses_tpm 2321
+    t "a key is sealed to the first TPM" sealed
+    t "that key unseals the cluster unattended" alone
+    t "the service gets the second TPM" service_uses_tpm 2331
+    t "the checklist reports that" unsealing_becomes m1 "the way tpm fails"
+    t "the service gets the first TPM again" service_uses_tpm 2321
     t "the finding ends" unsealing_becomes m1 "^finding automatic unsealing is not set up on m2, m3$"
     t "an rsyslog receiver starts" receiver
     for way in "udp 514-udp" "tcp 514" "tls 6514" "relp 2514"; do
@@ -260,22 +254,16 @@ elsewhere() {
 t "setup creates the MTK on a separate medium" elsewhere
 t "forwarding names the package that it needs" refused_text 2 "install the package rsyslog-openssl" \
     on m3 ringkeep setup --audit-to localhost --audit-ca /var/lib/ringkeep/tls/ca.crt
-t "a wrong CO password is not stored" refused 4 on m3 ringkeep setup --auto-unseal --co-pin-file po
+t "a wrong CO password sets no unseal key" refused 4 on m3 ringkeep setup --auto-unseal --co-pin-file po
 t "automatic unsealing is not added to a sealed member" refused_text 7 "setup: the member does not serve" \
     on m3 sh -c 'systemctl restart ringkeep && ringkeep setup --auto-unseal --co-pin-file co'
 t "the CO unseals it" on m3 ringkeep cluster unseal --co-pin-file co
-t "a failure to store the password is reported" refused_text 70 "systemd cannot set up automatic unsealing" \
-    on m3 sh -c 'mkdir /etc/ringkeep/co.cred && ringkeep setup --auto-unseal --co-pin-file co'
-t "host options are added later" on m3 sh -c 'rmdir /etc/ringkeep/co.cred && ringkeep setup --auto-unseal --monitoring 127.0.0.1:9410 --co-pin-file co'
+t "a failure to start the service is reported" refused_text 70 "systemd cannot set up automatic unsealing" \
+    on m3 sh -c 'systemctl mask ringkeep-authorize && ringkeep setup --auto-unseal --co-pin-file co'
+t "host options are added later" on m3 sh -c 'systemctl unmask ringkeep-authorize && ringkeep setup --auto-unseal --monitoring 127.0.0.1:9410 --co-pin-file co'
 t "the checklist passes automatic unsealing" unsealing_becomes m3 ^passed
-t "a timer tests the credential" on m3 systemctl is-active ringkeep-authorize-check.timer
-t "a change of the CO password names the member" refused_text 0 "previous CO password on m3" on m3 sh -c '
-    umask 077 && mv co co.old && echo "a new password of the co" >co && ringkeep co password --co-pin-file co.old --new-pin-file co'
-t "the checklist reports the outdated password" unsealing_becomes m3 "outdated CO password on m3"
-t "its fix stores the new one" on m3 ringkeep setup --auto-unseal --co-pin-file co
-t "the timer's test fails without systemd's key" refused 1 on m3 sh -c '
-    rm /var/lib/systemd/credential.secret && systemctl restart ringkeep-authorize-check.service'
-t "the checklist reports the lost key" unsealing_becomes m3 "cannot decrypt the credential"
+t "systemd's key is lost" on m3 sh -c 'rm /var/lib/systemd/credential.secret && systemctl restart ringkeep-authorize'
+t "the checklist reports that" unsealing_becomes m3 "the way systemd fails"
 t "its fix writes a new credential" on m3 ringkeep setup --auto-unseal --co-pin-file co
 t "the check passes again" unsealing_becomes m3 ^passed
 t "the MTK is moved" on m3 sh -c 'systemctl stop ringkeep && mv /mnt/mtk /srv/mtk && ringkeep setup --mtk /srv/mtk --backup-dir /srv/backup'
