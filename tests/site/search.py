@@ -41,10 +41,10 @@ SAME_RESULTS = {
 TASK_AND_REFERENCE = {
     "add an application": ("operations/applications", "reference/applications"),
     "gateway": ("operations/gateway", "reference/gateway"),
-    "set up a gateway": ("operations/gateway", "reference/gateway-setup"),
+    "set up a gateway": ("operations/gateway", "reference/gateway"),
     "backup": ("operations/backup-and-restore", "reference/backups"),
     "restore a key": ("operations/backup-and-restore", "reference/restores"),
-    "disaster recovery": ("operations/disaster-recovery", "reference/recovery"),
+    "disaster recovery": ("operations/disaster-recovery", "reference/restores"),
     "replace a member": ("operations/members", "reference/members"),
     "upgrade": ("operations/upgrade", "operations/old-data"),
 }
@@ -89,7 +89,7 @@ class Site(Browser):
 
 
 def check_search(site):
-    site.open("internals/decisions/0081-pair.html")
+    site.open("internals/decisions.html")
     for words, page in FIRST_RESULTS.items():
         found = site.search(words)
         check(f"'{words}' finds {page} first", found and found[0].startswith(page), found[:3])
