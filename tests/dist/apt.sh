@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# Follows docs/operations/install.md to install and upgrade from the repository of `make deb SIGNING_KEY=NAME`, in a root
+# Follows docs/reference/setup.md to install and upgrade from the repository of `make deb SIGNING_KEY=NAME`, in a root
 # of this machine's release. apt must refuse whatever the key has not signed.
 # shellcheck source=tests/dist/lib.sh
 . "$(dirname "$0")/lib.sh"
@@ -35,7 +35,7 @@ upgrade() { offline sh -c 'apt-get update && apt-get install ringkeep'; }
 has_revision() { is "$(offline dpkg-query -W -f '${Status} ${Version}\n' ringkeep ringkeep-client | uniq)" \
     "install ok installed $(<"$here/VERSION")-$1~deb$root_release"; }
 refuses() { rm -f "$root"/var/lib/apt/lists/_srv_* && refused_text 100 "$1" upgrade && has_revision 0; }
-steps=$(sed -n '/^install .*ringkeep.asc/,/^```/p' "$here/docs/operations/install.md" |
+steps=$(sed -n '/^install .*ringkeep.asc/,/^```/p' "$here/docs/reference/setup.md" |
     sed "\$d; s,https://packages.example.com,file:/srv,; s/bookworm/$suite/")
 echo 'APT::Get::Assume-Yes "1"; APT::Install-Recommends "0";' >"$root/etc/apt/apt.conf.d/00test"
 cp revision0/ringkeep.asc "$root"

@@ -15,8 +15,8 @@ from pathlib import Path
 OLD_DATA = "docs/operations/old-data.md"
 MANUAL = ("docs/*.md", "README.md", "CONTRIBUTING.md", "SECURITY.md")
 STORED_FORMATS = ("docs/internals/formats.md", "docs/internals/audit-format.md", "docs/internals/blob-formats.md")
-# These sections describe the version floor, so they may name cluster versions, but no old release.
-FLOOR = {"docs/operations/upgrade.md": "From a release before 1.0.0", "docs/internals/replication.md": "The version floor"}
+# This section describes the version floor, so it may name cluster versions, but no old release.
+FLOOR = {"docs/internals/replication.md": "The version floor"}
 
 RELEASE = re.compile(r"(?<![\d.])0\.(?:[1-9]\.0|x)\b(?!\.\d)|\breleases?\s+0\.\d", re.IGNORECASE)
 # What holds "from version 10" also says that it does not hold below. A bare "version 2" is usually a key's.

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# `make quick-start-test [RELEASE=12|13|testing]`: runs the README's quick start up to `make test` as a new user would,
+# `make quick-start-test [RELEASE=12|13|testing]`: runs the README's quick start, except `make test`, as a new user would,
 # on a copy of the sources in a Debian root that has only the essential packages. The default is the release
 # that this machine does not run. The root is deleted afterward, unless KEEP is set.
 #
@@ -15,7 +15,7 @@ DEADLINE_S=$((1200 * ${DEADLINE_FACTOR:-1})) # for each step
 release=${1:-$(other_release)}
 why=$(release_unavailable_reason)
 [ -z "$why" ] || fail "cannot create a Debian $release root: $why"
-commands=$(awk '/^```sh/ { inside = 1; next } /^(```|make test)/ && inside { exit } inside' "$repo/README.md")
+commands=$(awk '/^```/ { inside = /sh$/; next } inside && !/^make test/' "$repo/README.md")
 grep -q '^make demo' <<<"$commands" || fail "the first commands of README.md do not include make demo"
 
 RELEASE_ROOTS=$RELEASE_ROOTS/quick-start

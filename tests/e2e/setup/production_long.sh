@@ -120,7 +120,7 @@ is_safe() { # is_safe STEP NEW_MEMBER_NUMBER...
 for n in 1 2 3; do t "m$n has the packages" prepare "$n"; done
 for n in 2 3; do t "m$n has no kit" on "m$n" umount /media/kit /media/shares; done
 stop_if_failed
-type_on m1 < <(sed -n '/^## Create the cluster/,/^## Set up without/p' "$here/docs/operations/install.md" |
+type_on m1 < <(sed -n '/^## Create the cluster/,/^## Uninstall/p' "$here/docs/operations/install.md" |
     awk '/^```/ { inside = /sh$/; next } inside')
 for application in web shop; do
     echo "copy $application to its machine" >>commands

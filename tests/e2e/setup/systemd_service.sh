@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
 # Installs the packages on three minimal systemd machines (tests/lib/service.sh). The commands in
-# docs/operations/install.md, run verbatim, must produce a cluster that signs. Then tests an upgrade while keys are
+# docs/reference/setup.md, run verbatim, must produce a cluster that signs. Then tests an upgrade while keys are
 # in use, removal, purge, and data from a released version. RELEASED_PACKAGES names a
 # directory with the last release's packages, to test an upgrade from them.
 # shellcheck source=tests/lib/e2e.sh
@@ -20,10 +20,11 @@ newer() { # repacks the packages with a higher Debian revision
 t "the packages are repacked with a newer version" newer
 
 # -- three machines -------------------------------------------------------------------------
-page() { # page PREFIX: prints the command block in docs/operations that starts with PREFIX, with continued lines joined
+page() { # page PREFIX: prints the command block of the manual that starts with PREFIX, with continued lines joined
     awk -v first="$1" '/^```sh/ { inside = 1; text = ""; next }
         /^```/ { if (inside && index(text, first) == 1) printf "%s", text; inside = 0 }
-        inside { end = sub(/\\$/, "") ? "" : "\n"; text = text $0 end }' "$here"/docs/operations/{install,accounts,restart-and-unseal,gateway}.md
+        inside { end = sub(/\\$/, "") ? "" : "\n"; text = text $0 end }' "$here"/docs/operations/{install,accounts,restart-and-unseal,gateway}.md \
+        "$here"/docs/reference/{setup,gateway}.md
 }
 install_on() { # install_on MACHINE PACKAGE_SET: only the packages that a member needs
     on "$1" sh -c "cd /packages/$2 && apt-get install ./ringkeep_*.deb ./ringkeep-client_*.deb" 2>&1
@@ -43,7 +44,7 @@ goes_on() { is "$(on m1 systemctl show -P OOMPolicy ringkeep)" continue; }
 t "the service survives an OOM kill of one process (OOMPolicy=continue)" goes_on
 t "installing the service requires root" refused_text 1 "installing the service requires root" on m1 setpriv --reuid=ringkeep --clear-groups ringkeep setup m1 --address 192.0.2.1
 
-# -- the commands of install.md --
+# -- the commands of setup.md --
 page "ringkeep setup m1 --address 192.0.2.1 --invites" >"$DIR/commands"
 ten() { [ "$(wc -l <"$DIR/commands")" -eq 10 ]; }
 t "the installation guide's setup block has ten commands" ten
