@@ -3,7 +3,7 @@
  * barrier. Loop thread; owned by the replica.
  *
  * Each workaround is a small function whose comment names the fault that it prevents;
- * docs/internals/libraft-workarounds.md lists B1 to B26 and C5 to C27. Messages, appends and sends
+ * docs/internals/decisions.md#use-libraft-despite-its-bugs lists B1 to B26 and C5 to C27. Messages, appends and sends
  * keep libraft's order. The only added queue holds sends that were accepted and then dropped, and
  * is drained at the end of the same event.
  *
