@@ -36,7 +36,7 @@ OPT_dev := -O2 $(HARDEN)
 OPT_asan := -O1 -fsanitize=address,undefined -fno-sanitize-recover=all -fno-omit-frame-pointer -DRINGKEEP_ASAN
 OPT_fuzz := -O1 -g1 -fsanitize=fuzzer-no-link,address,undefined -fno-sanitize-recover=all -fno-omit-frame-pointer -DRINGKEEP_ASAN
 OPT_tsan := -O0 -g1 -fsanitize=thread -fno-omit-frame-pointer
-# Every system compiles the same libraft (docs/internals/decisions.md#use-libraft-despite-its-bugs).
+# Every system compiles the same libraft (docs/internals/decisions.md).
 RAFT := build/borrowed/raft
 RAFT_ARCHIVE := $(BUILD)/libraft/libraft.a
 RAFT_ASSERTIONS := $(if $(filter asan fuzz,$(MODE)),yes,no)

@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 # One member of a cluster: built here from the sources, run without compiler or make.
 # Context: the repository (.dockerignore lets through what is needed and no more).
-# deploy/compose/image.sh builds it and deploy/compose.yaml runs it; docs/internals/decisions.md#two-containers-or-one-that-starts-as-root
+# deploy/compose/image.sh builds it and deploy/compose.yaml runs it; docs/internals/decisions.md
 # explains its two modes and their users. BASE: Debian 12 or 13 (trixie).
 ARG BASE=debian:bookworm-slim
 

@@ -12,7 +12,7 @@ x-member: &member
   read_only: true
   tmpfs: ["/tmp:size=8m,mode=1777,noexec"]
   cap_drop: [ALL]
-  # Only for the launcher, which manages the directories and processes of two users (docs/internals/decisions.md#two-containers-or-one-that-starts-as-root).
+  # Only for the launcher, which manages the directories and processes of two users (docs/internals/decisions.md).
   cap_add: [CHOWN, IPC_LOCK, KILL, SETGID, SETUID]
   security_opt: ["no-new-privileges:true"]
   ulimits: {core: 0} # memlock: the core has IPC_LOCK, and not every engine may raise the limit

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Changes the Raft configuration. A server is added as a spare, which takes no part, and then made
  * a standby, which replicates. Promotion to voter is a separate step. Afterward the configuration
- * is compared with the request (B12 in docs/internals/decisions.md#use-libraft-despite-its-bugs). */
+ * is compared with the request (B12 in raft-glue/workarounds/workarounds.def). */
 #include "raft-glue/change.h"
 
 #include <string.h>

@@ -14,7 +14,7 @@
  *
  * A log entry's payload is: u64 index, u32 size, u32 zero, the packed Command, and zero padding to
  * a multiple of 8. libraft loses logs with other lengths, and the index detects a renumbered tail
- * (B6 in docs/internals/decisions.md#use-libraft-despite-its-bugs). */
+ * (B6 in raft-glue/workarounds/workarounds.def). */
 #ifndef RINGKEEP_RAFT_GLUE_REPLICA_H
 #define RINGKEEP_RAFT_GLUE_REPLICA_H
 
@@ -110,7 +110,7 @@ enum err replica_bootstrap(struct replica *r) MUST_USE;
 /* Loads the log and starts Raft. On ERR_CORRUPT or ERR_IO, `text` has the reason. */
 enum err replica_start(struct replica *r, char *text, size_t text_size) MUST_USE;
 /* Commits the open transaction. The log is crash-safe; libraft is not closed
- * (B16 in docs/internals/decisions.md#use-libraft-despite-its-bugs): the process exits next. */
+ * (B16 in raft-glue/workarounds/workarounds.def): the process exits next. */
 void replica_stop(struct replica *r);
 
 /* Completes on_fetch and takes ownership of the verified state, which is NULL if e is an error.

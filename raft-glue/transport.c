@@ -97,7 +97,7 @@ static int connect_to_peer(struct raft_uv_transport *raft,
     return 0;
 }
 
-/* Not reached: libraft is not closed (B16 in docs/internals/decisions.md#use-libraft-despite-its-bugs). */
+/* Not reached: libraft is not closed (B16 in raft-glue/workarounds/workarounds.def). */
 static void close_all(struct raft_uv_transport *raft, raft_uv_transport_close_cb cb)
 {
     cb(raft);

@@ -1,7 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Handles `client revoke` and `keyring unassign`. Each member refuses the client once it has
  * applied the revocation. The reply lists those members, and says how long the others may keep
- * serving the client (docs/internals/replication.md 14). Loop thread. */
+ * serving the client (docs/internals/replication.md 14). Loop thread.
+ *
+ * Every command that revokes a client waits 3 s for the confirmations, or 8 s for a member that
+ * is alive and has space. */
 #include "appliance/admin/revoke.h"
 
 #include <stdio.h>

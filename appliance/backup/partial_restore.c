@@ -10,7 +10,7 @@
  * Data next to a marker has therefore never been used. The marker also names the recovery epoch
  * that the restore generated, so it has no effect on other data that someone copied here.
  *
- * libraft cannot be closed (docs/internals/decisions.md#use-libraft-despite-its-bugs, B16), and its open files cannot
+ * libraft cannot be closed (raft-glue/workarounds/workarounds.def, B16), and its open files cannot
  * be removed. So the daemon exits, and removes the partial data at the next start, before it opens
  * anything. The same happens if it was killed. Loop thread. */
 #include <fcntl.h>

@@ -1,6 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Decides when a request needs a read index. Concurrent requests share one (cluster/log/reads.c).
- */
+ *
+ * A member that is not current also confirms an absence, because the others may commit writes
+ * again before that member or its client notices. Requests that arrive during one read index
+ * share the next. A member sends that when the first ends, or after 5 ms. Unknown tokens need no
+ * login, so REST and the gateway confirm them only at intervals of 5 ms. */
 #include "appliance/request/current.h"
 
 #include <stdlib.h>

@@ -15,7 +15,12 @@
  *
  * A connection that logs in again and again has its reservation kept between its logins
  * (appliance/state/reservations.h). A read index then takes the place of both commands. Loop
- * thread. */
+ * thread.
+ *
+ * The reservation is kept only if the login has no failures to reset, and at most a third of the
+ * role's remaining attempts are reserved. The core likewise keeps one attempt counted in
+ * advance. An exempt client's login resets the count of failures only if all those failures were
+ * attempts that a crash left unresolved. */
 #include <assert.h>
 #include <string.h>
 

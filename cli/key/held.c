@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Combines a key's attributes, its KMIP record and its recorded uses. */
+/* Combines a key's attributes, its KMIP record and its recorded uses.
+ *
+ * Whether a client holds a key follows from its KMIP record where there is one, because that
+ * record survives backups and cloning. */
 #include "cli/key/held.h"
 
 #include "base/clock.h"

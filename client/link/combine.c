@@ -1,5 +1,19 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Forms combined requests from waiting calls, and gives each call its own result. */
+/* Forms combined requests from waiting calls, and gives each call its own result.
+ *
+ * The core declines an input of a mixed request in these cases, and the client sends that call
+ * singly. The caller then gets the answer of a single call, and the audit log has only that
+ * call's record.
+ *
+ * - The key is missing, cannot be unsealed, needs an approval, belongs to a module, or does not
+ *   allow the operation.
+ * - The key's signatures are recorded.
+ * - The key is not a secret key, and its type or size differs from that of the request's first
+ *   key.
+ *
+ * If a member declines more than one input in eight, or does not know mixed requests, the client
+ * combines only calls for the same key during the next 5 s. It always does so for session keys
+ * and blobs, and under STC, which authenticates one key for each request. */
 #include "client/link/combine.h"
 
 #include <stdlib.h>

@@ -1,5 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Decides when a client insists on a current member, and when it does without one. */
+/* Decides when a client insists on a current member, and when it does without one.
+ *
+ * The client avoids a member that answers BEHIND for 3 s. Behind a load balancer, it opens up to
+ * 8 new connections to reach another.
+ *
+ * Without FRAME_IF_CURRENT, a member that is behind answers LAGGING. One that still expects a
+ * majority answers NO_QUORUM instead of reporting something as missing. The client retries both
+ * until the call times out. */
 #include "client/link/current.h"
 
 #include "client.pb-c.h"

@@ -1,6 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* A slow request is not silence, because the member answers pings meanwhile. A connection is closed
- * only if its calls have somewhere else to go. */
+ * only if its calls have somewhere else to go.
+ *
+ * The client closes the silent connection as soon as a new one answers, or after 1.2 s if
+ * another member is up. While a connection opens, the member's time runs from the client's last
+ * step, so a client that is short of processor time does not repeat its handshakes. */
 #include "client/link/silence.h"
 
 #include <stdio.h>

@@ -1,6 +1,15 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Admits one process for each member, so that a copied machine cannot displace the running original
- * (docs/internals/replication.md 33). Loop thread. */
+ * (docs/internals/replication.md 33). Loop thread.
+ *
+ * It refuses the newcomer in these cases:
+ *
+ * - The known process is still connected, and has answered within 10 s. The kernel closes the
+ *   connections of a process that ends, so a restart does not wait.
+ * - The newcomer advertises a new address, and either no dial of the recorded address has failed
+ *   yet, or another member still hears the known process.
+ * - The newcomer was seen beside the original, which has been silent for less than 30 s. The
+ *   original can therefore restart. */
 #include <stdio.h>
 #include <string.h>
 

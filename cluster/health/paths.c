@@ -1,7 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Finds the paths between running members that are blocked, and the members whose log does not grow
  * (docs/internals/replication.md 32). A fault counts only while its member demonstrably runs, and
- * only for the time that this member ran, so a slow or paused machine causes none. Loop thread. */
+ * only for the time that this member ran, so a slow or paused machine causes none. Loop thread.
+ *
+ * The tests are a ping on the outgoing link every second, the arrival of the peer's status, a
+ * TCP connection to the peer port and the transfer port every 2 s, and the growth of a log that
+ * lacks committed entries. A path is blocked once its test has failed for 6 s, during which some
+ * member kept hearing from the peer. A blocked transfer port is a problem, but does not lower
+ * the tolerance. */
 #include <sys/param.h>
 
 #include "cluster/health/internal.h"

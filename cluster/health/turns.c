@@ -1,7 +1,20 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Decides when a running member gives up its damaged store (docs/internals/replication.md 34). It
  * announces a request, which each sound peer answers with an offer after it has reread its own
- * store. Members with a request go one at a time, lowest Raft id first. Loop thread. */
+ * store. Members with a request go one at a time, lowest Raft id first. Loop thread.
+ *
+ * 1. It announces its damage, and waits until at least half of the voters answer, not counting
+ *    itself.
+ * 2. It waits while another member is replacing its store, or has a request and a lower Raft id.
+ *    A member that falls silent keeps its turn for 30 s. After ten minutes the order is ignored,
+ *    so that one failing repair cannot block the rest.
+ * 3. It announces a numbered request. Each peer without known damage scrubs its store at full
+ *    speed, and then either offers a copy for that number or announces its own damage.
+ * 4. It restarts and fetches the state once it has an offer from a peer that has reached its
+ *    index, and whose transfer port answers. The old store stays on disk until the new one is
+ *    verified.
+ *
+ * A member whose digest differs from the majority's refuses clients during these steps. */
 #include <sys/param.h>
 
 #include "base/log.h"

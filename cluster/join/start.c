@@ -114,7 +114,7 @@ enum err start_replica(
                        syserr_text(e));
     }
     if (e != ERR_OK) {
-        c->replica = r; /* not closed: B16 in docs/internals/decisions.md#use-libraft-despite-its-bugs */
+        c->replica = r; /* not closed: B16 in raft-glue/workarounds/workarounds.def */
         return e;
     }
     c->replica = r;

@@ -6,7 +6,7 @@
  * Lifetimes: anything that may still receive a callback (a link, a core request, a proposal) holds
  * a reference to the cluster. cluster_stop cancels what it can, and the rest sees `stopped`. Once a
  * replica has been opened the cluster is never freed, because libraft keeps calling its transport
- * (B16 in docs/internals/decisions.md#use-libraft-despite-its-bugs); the process exits next. */
+ * (B16 in raft-glue/workarounds/workarounds.def); the process exits next. */
 #ifndef RINGKEEP_CLUSTER_LINK_INTERNAL_H
 #define RINGKEEP_CLUSTER_LINK_INTERNAL_H
 

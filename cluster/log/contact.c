@@ -2,7 +2,19 @@
 /* Tracks how stale this member's state may be (docs/internals/replication.md 14, 29). Twice a
  * second it requests a read index, which confirms that it has everything committed earlier. The
  * time is saved in a file, so that a restart does not make stale state look fresh. A sole voter
- * confirms itself. Loop thread. */
+ * confirms itself. Loop thread.
+ *
+ * - A member with a full or stalled disk or an unusable store may be the reason why no peer is
+ *   current. It is therefore also behind if an unsealed or current peer has applied more. The
+ *   unsealed member that has applied most is not, so some member serves if all disks fail.
+ * - A member stays behind for 5 s after the last such report, or until it is current, so a late
+ *   report or an election opens no gap.
+ * - A member refuses in the same way for 3 s after its start, unless a majority confirms it
+ *   sooner.
+ *
+ * An unconfirmed member gives up on the majority after 10 s without a confirmation, or after 3 s
+ * without connections to a leader or a majority. Both times start again when it learns of a
+ * leader, and neither runs while the member is paused. */
 #include <errno.h>
 #include <stdio.h>
 #include <string.h>

@@ -1,7 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Decides which events are new and within the bounds, and queues them for the mount's thread. A
  * statement leaves the queue only when a core has answered, so a failure can repeat it but does not
- * lose it. */
+ * lose it.
+ *
+ * Requests for keys carry no caller. When one ends, this file looks up its caller, key and
+ * result in a table, and queues a struct statement (proto/audit/statement.h) only if they are
+ * new on that day. A request is a change if its thread has committed a write, so a new route
+ * needs no code for this. A thread for each mount sends up to 48 statements in an AuditNote, and
+ * repeats them until a core has synced them. */
 #include "gateway/common/caller.h"
 
 #include <stdio.h>

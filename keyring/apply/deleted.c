@@ -1,7 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Keeps destroyed objects for their grace period, and purges them. They have a bounded space of
  * their own, which drops its shortest-lived keys when it is full (docs/internals/replication.md
- * 17). Below cluster version 11 they count toward the keyring's quotas instead. */
+ * 17). Below cluster version 11 they count toward the keyring's quotas instead.
+ *
+ * A group is what one command destroyed, or objects that existed together and share a name or
+ * CKA_ID. The applier cannot read these or the approval rules, so the core supplies keyed hashes
+ * and a flag. The group that is being destroyed is exempt from the limit until the next
+ * destruction. The table drops holds each drop until the leader has audited it. A partition that
+ * shrinks drops nothing for that reason. */
 #include "base/clock.h"
 #include "keyring/store/deleted_space.h"
 

@@ -3,7 +3,7 @@
  * barrier. Loop thread; owned by the replica.
  *
  * Each workaround is a small function whose comment names the fault that it prevents;
- * docs/internals/decisions.md#use-libraft-despite-its-bugs lists B1 to B26 and C5 to C27. Messages, appends and sends
+ * raft-glue/workarounds/workarounds.def lists them with their faults. Messages, appends and sends
  * keep libraft's order. The only added queue holds sends that were accepted and then dropped, and
  * is drained at the end of the same event.
  *
@@ -15,7 +15,44 @@
  *   change.c      configurations
  *   leader.c      a leader that is gone
  *   quarantine.c  rolled-back members
- *   rejoin.c      a member that has lost its log or vote */
+ *   rejoin.c      a member that has lost its log or vote
+ *
+ * Rules for calling libraft:
+ *
+ * - raft_apply needs lengths divisible by 8 (payload.h pads), or the log will not reload. Its
+ *   callback reports only a batch's first entry, so we take results from raft-glue/applier.h.
+ *   Errors other than RAFT_NOTLEADER may leave the request queued, and are fatal. If leadership
+ *   is lost, the entry may still commit.
+ * - fsm.apply sees no barriers or configurations; the current entry's index is
+ *   raft_last_applied() + 1. fsm.apply and fsm.restore must never fail, or replication stalls.
+ * - fsm.snapshot is called only after an entry is applied; returning RAFT_BUSY defers the
+ *   snapshot to the next entry.
+ * - raft_barrier fails during a leadership transfer, so it is retried at each event.
+ * - raft_add, raft_assign and raft_remove run one at a time. We never free the request
+ *   structures of these calls or of raft_transfer, because libraft may still access them after a
+ *   call has failed or a transfer has ended.
+ * - raft_leader may name a dead leader until the election timeout. No callback reports the state
+ *   RAFT_UNAVAILABLE, so we poll for it.
+ * - An io->send error inside recv causes a double free, so our send reports success and drops
+ *   the message.
+ * - io->recover appends the configuration with term 1, which a sole voter still commits.
+ * - raft_heap_set is process-wide.
+ *
+ * Disk. libraft writes the log with io_submit, so overriding write with LD_PRELOAD intercepts
+ * nothing. A write that would block goes to libuv's threads, so we run no long jobs there. Term
+ * and vote are synced on the event loop. raft-glue/log_files.c replaces some of libraft's file
+ * functions, and explains why.
+ *
+ * Network. Each connection carries messages only from the member that opened it. libraft uses a
+ * socket pair that cluster/link/stream.c carries over TLS. Messages are unlimited in size, so
+ * only members may connect. Their certificates identify them. A full send queue returns an
+ * error, and libraft probes again. When a follower must refuse entries, we strip them from the
+ * message, so that libraft still sees the leader's heartbeat.
+ *
+ * Elections take 1.3 to 2.5 election timeouts. After a leader's crash,
+ * raft-glue/workarounds/leader.c shortens this wait.
+ *
+ * Settings. Pre-vote is on, and automatic log recovery and snapshot compression are off. */
 #include "raft-glue/workarounds/internal.h"
 
 #include <assert.h>

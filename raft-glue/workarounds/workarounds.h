@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The workarounds for libraft 0.15: a wrapped raft_io that adds the checks that the packaged
- * library lacks. docs/internals/decisions.md#use-libraft-despite-its-bugs lists them by fault.
+ * library lacks. raft-glue/workarounds/workarounds.def lists them by fault.
  *
  * The owner initializes `io` (with raft_uv_init or a simulator), sets the fields that follow it,
  * calls workarounds_wrap, and then calls raft_init with &io. Loop thread only. An unrecoverable

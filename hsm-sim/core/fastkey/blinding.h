@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* RSA base blinding that outlives one use of a key (docs/internals/decisions.md#use-deprecated-openssl-calls-in-the-core).
+/* RSA base blinding that outlives one use of a key (docs/internals/decisions.md).
  *
  * Creating OpenSSL's BN_BLINDING takes as long as a private-key operation, so the state is kept for
  * the LIMIT_RSA_BLINDINGS most recently used public keys. It is computed from n, e and randomness:

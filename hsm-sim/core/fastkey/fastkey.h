@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Loads keys from raw numbers directly into OpenSSL's RSA and EC_KEY. It avoids the decoder and
- * EVP_PKEY, which cost more than the operation (docs/internals/decisions.md#use-deprecated-openssl-calls-in-the-core). Only
+ * EVP_PKEY, which cost more than the operation (docs/internals/decisions.md). Only
  * fastkey_*.c use deprecated OpenSSL calls and their types. */
 #ifndef RINGKEEP_HSM_SIM_CORE_FASTKEY_FASTKEY_H
 #define RINGKEEP_HSM_SIM_CORE_FASTKEY_FASTKEY_H

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* PKCS#1 v1.5 decryption with implicit rejection, matching draft-irtf-cfrg-rsa-guidance and OpenSSL
- * 3.2 byte for byte (docs/internals/decisions.md#implement-implicit-rejection). An invalid ciphertext
+ * 3.2 byte for byte (docs/internals/decisions.md). An invalid ciphertext
  * yields a deterministic message that depends on the key, so an attacker without the key cannot
  * distinguish it from a valid one (Bleichenbacher).
  *

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Tests each libraft workaround in isolation, using the scripted environment of
  * raft_workarounds_fixture.h. Test names include the fault's id
- * (docs/internals/decisions.md#use-libraft-despite-its-bugs). */
+ * (raft-glue/workarounds/workarounds.def). */
 #include "raft-glue/limits.h"
 #include "tests/unit/raft-glue/raft_workarounds_fixture.h"
 
