@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Tells a client which of some objects its keyring has destroyed, or has brought back. An HA group
- * asks before it copies an object that one keyring lacks. */
+ * asks before it copies an object that one keyring lacks, and a copy asks what was purged. */
 #include "appliance/object/find_tombstones.h"
 
 #include "keyring/store/query.h"
@@ -31,6 +31,15 @@ static enum err read_any(const struct request *r, bool *out)
     return ERR_OK;
 }
 
+static enum err add_purge(const struct request *r, struct bytes key, struct destruction *d)
+{
+    enum err e = rows_exist(r->view, STORE_PURGED, key);
+    if (e == ERR_OK && (e = rows_exist(r->view, STORE_OBJECTS, key)) == ERR_NOTFOUND) {
+        d->flags |= DESTRUCTION_PURGED;
+    }
+    return e == ERR_NOTFOUND ? ERR_OK : e;
+}
+
 static enum err list(const struct request *r, struct bytes ids, struct tombstone_list *out)
 {
     REQUIRE(ids.size % ID_SIZE == 0 && ids.size / ID_SIZE <= DESTRUCTIONS_ASKED, ERR_MALFORMED);
@@ -41,7 +50,8 @@ static enum err list(const struct request *r, struct bytes ids, struct tombstone
                                                   bytes_of(ids.data + i * ID_SIZE, ID_SIZE));
         struct destruction d;
         TRY(tombstones_describe(r->view, rows_key_bytes(&key), &d));
-        if (d.number == 0 && d.returned_us == 0) {
+        TRY(add_purge(r, rows_key_bytes(&key), &d));
+        if (d.number == 0 && d.returned_us == 0 && d.flags == 0) {
             continue;
         }
         Ringkeep__TombstoneInfo *info = &out->info[out->count];

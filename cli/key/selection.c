@@ -163,6 +163,7 @@ void key_copy_init(struct key_copy *k, struct cli *s, enum stored_operation oper
     *k = (struct key_copy){ .x = { .operation = operation, .report = on_report, .arg = k },
                             .s = s,
                             .warnings = json_array() };
+    k->x.purged = NAMED_PURGED_RETURN;
 }
 
 void key_copy_drop(struct key_copy *k)

@@ -194,6 +194,7 @@ enum err cli_archive_restore(struct cli *s)
     j.copy.arg = &bar;
     j.copy.x.progress = on_progress;
     j.copy.x.lists_target = true;
+    j.copy.x.purged = s->options.with_purged ? NAMED_PURGED_RETURN : NAMED_PURGED_STAY_OUT;
     if (e == ERR_OK) {
         e = named_copy_archive(&j.copy.x, transfers);
     }

@@ -7,7 +7,7 @@
  * moved to another member, and what the group has pruned or withdrawn. A group of release 1.0.0 has
  * no such record and needs none, as only destructions from cluster version 11 on are reported. */
 #include "client/cluster_version.h"
-#include "client/ha/destructions.h"
+#include "client/named/destructions.h"
 #include "client/ha/group.h"
 #include "proto/version.h"
 

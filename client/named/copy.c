@@ -182,6 +182,7 @@ static enum err attempt(struct named_copy *x,
 enum err named_copy(struct named_copy *x, struct inventory *v)
 {
     STATE_MERGES_SCOPED merges = { 0 };
+    TRY(named_check_purged(x, v));
     enum err e = v->count > 0 ? ERR_CONFLICT : ERR_OK;
     for (unsigned i = 0; i < ATTEMPTS && e == ERR_CONFLICT; i++) {
         e = attempt(x, v, &merges, i > 0);

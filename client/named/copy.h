@@ -7,9 +7,13 @@
 #include "client/named/gather.h"
 #include "proto/stored/merge.h"
 
+/* What a copy does with a key that its target has purged. */
+enum named_purged { NAMED_PURGED_UNCHECKED, NAMED_PURGED_RETURN, NAMED_PURGED_STAY_OUT };
+
 struct named_copy {
     struct record_store from, to; /* real keyrings, not HA groups */
     enum stored_operation operation;
+    enum named_purged purged;
     bool lists_target;        /* list the target once instead of looking up each item */
     bool keeps_labels_unique; /* as in struct copy_plan */
     /* Optional callbacks. */

@@ -14,6 +14,7 @@ enum named_mark {
     NAMED_GUARDED = 1 << 2, /* an approval rule or module binding prevents copying */
     NAMED_UNDESTROYABLE = 1 << 3,
     NAMED_PROTECTED = 1 << 8,
+    NAMED_PURGED = 1 << 9,  /* in the target of a copy */
     NAMED_ASSIGNED = 1 << 4 /* it has authorization data */
 };
 static inline bool named_is_selected(const struct inventory_item *item)

@@ -16,6 +16,10 @@ enum err named_marker_put(const struct record_store *s,
                           struct ringkeep_record *record,
                           struct bytes value) MUST_USE;
 
+/* -- copy_purged.c -- */
+/* Reports the selected keys that the target has purged, and deselects them if x->purged says so. */
+enum err named_check_purged(struct named_copy *x, struct inventory *v) MUST_USE;
+
 /* -- copy_write.c -- */
 /* With `again`, it leaves out the objects that the target has. ERR_CONFLICT: plan again. */
 enum err named_write_plan(struct named_copy *x, struct copy_plan *p, bool again) MUST_USE;

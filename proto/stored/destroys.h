@@ -30,11 +30,11 @@ struct destroy_ties {
 
 /* What a keyring's tombstone tells an HA group (client/ha/unrecorded.c). */
 #define DESTRUCTIONS_ASKED 128u /* ids in one request */
-enum destruction_flag {         /* these bits are stored */
-                        DESTRUCTION_ORIGINAL =
-                            1
-                            << 0, /* the object was made in this keyring, and not copied into it */
-                        DESTRUCTION_HAD_STATE = 1 << 1
+enum destruction_flag {
+    /* These two bits are stored. */
+    DESTRUCTION_ORIGINAL = 1 << 0, /* the object was made in this keyring, and not copied into it */
+    DESTRUCTION_HAD_STATE = 1 << 1,
+    DESTRUCTION_PURGED = 1 << 2 /* by command, and no object has the id now */
 };
 struct destruction {
     /* The keyring's next handle at that moment. 0 if the object has returned, was damaged, or was

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The FIND request for a cluster's tombstones. */
-#include "client/ha/destructions.h"
+#include "client/named/destructions.h"
 
 #include "client.pb-c.h"
 #include "client/link/session.h"

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Reads the tombstones that a keyring's own cluster keeps, whichever client has destroyed. */
-#ifndef RINGKEEP_CLIENT_HA_DESTRUCTIONS_H
-#define RINGKEEP_CLIENT_HA_DESTRUCTIONS_H
+#ifndef RINGKEEP_CLIENT_NAMED_DESTRUCTIONS_H
+#define RINGKEEP_CLIENT_NAMED_DESTRUCTIONS_H
 
 #include "client/named/record.h"
 #include "proto/stored/destroys.h"
