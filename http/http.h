@@ -45,6 +45,7 @@ struct http_response {
     const char *type;    /* Content-Type, or NULL to omit it */
     const char *headers; /* lines ending in \r\n, or NULL; never untrusted text */
     struct bytes body;
+    uint64_t retry_after_s; /* for status 429 or 503; 0 means one second */
 };
 
 struct http_options {
@@ -111,8 +112,7 @@ size_t http_memory_used(const struct http_server *s);
 bool http_reserve(struct http_request *r, size_t size);
 
 /* Sends the response and frees r; unsent data is copied. Adds Date, Content-Length, Connection and,
- * for 429 and 503, Retry-After, unless `headers` has it in lower case. No callback runs during
- * this call. */
+ * for 429 and 503, Retry-After. No callback runs during this call. */
 void http_reply(struct http_request *r, const struct http_response *response);
 
 #endif

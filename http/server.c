@@ -137,9 +137,9 @@ static void send_response(const struct http_message *m,
     if (!keep_alive || m->parser.http_minor == 0) {
         add(s, keep_alive ? "\r\nconnection: keep-alive" : "\r\nconnection: close");
     }
-    if ((a->status == 429 || a->status == 503) &&
-        (a->headers == NULL || strstr(a->headers, "retry-after:") == NULL)) {
-        add(s, "\r\nretry-after: 1");
+    if (a->status == 429 || a->status == 503) {
+        add(s, "\r\nretry-after: ");
+        add_number(s, a->retry_after_s == 0 ? 1 : a->retry_after_s);
     }
     add(s, "\r\n");
     add(s, s->o.headers);
@@ -241,8 +241,9 @@ void http_reply(struct http_request *r, const struct http_response *response)
 static void refuse(struct http_message *m)
 {
     const struct http_options *o = &m->server->o;
-    const struct http_response plain = { m->status, "text/plain; charset=utf-8", NULL,
-                                         bytes_of_text(m->why) };
+    const struct http_response plain = { .status = m->status,
+                                         .type = "text/plain; charset=utf-8",
+                                         .body = bytes_of_text(m->why) };
     if (o->refuse != NULL) {
         o->refuse(o->arg, &m->r, m->status, m->why);
     } else {

@@ -27,8 +27,9 @@ bool console_send_file(struct http_request *r, const char *path)
 {
     for (size_t i = 0; i < sizeof files / sizeof files[0]; i++) {
         if (strcmp(path, files[i].path) == 0) {
-            http_reply(r, &(struct http_response){ 200, files[i].type, NULL,
-                                                   bytes_of_text(files[i].text) });
+            http_reply(r, &(struct http_response){ .status = 200,
+                                                   .type = files[i].type,
+                                                   .body = bytes_of_text(files[i].text) });
             return true;
         }
     }

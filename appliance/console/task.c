@@ -74,7 +74,10 @@ void console_answer(struct http_request *r, struct rest_answer *a)
     if (a->status != 401) {
         headers = a->headers;
     }
-    http_reply(r, &(struct http_response){ a->status, a->type, headers, buf_bytes(&a->text) });
+    http_reply(r, &(struct http_response){ .status = a->status,
+                                           .type = a->type,
+                                           .headers = headers,
+                                           .body = buf_bytes(&a->text) });
     buf_drop(&a->text);
 }
 

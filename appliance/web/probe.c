@@ -17,7 +17,8 @@ static void refuse(const struct web *w, struct http_request *r, const char *why)
     if (w->rest != NULL) {
         web_refuse(NULL, r, 503, why);
     } else {
-        http_reply(r, &(struct http_response){ 503, "text/plain", NULL, bytes_of_text(why) });
+        http_reply(r, &(struct http_response){
+                          .status = 503, .type = "text/plain", .body = bytes_of_text(why) });
     }
 }
 

@@ -32,7 +32,10 @@ struct web_wait {
 static void send_rest(struct http_request *r, struct rest_answer *a)
 {
     const char *headers = a->status == 401 ? CHALLENGE : a->headers;
-    http_reply(r, &(struct http_response){ a->status, a->type, headers, buf_bytes(&a->text) });
+    http_reply(r, &(struct http_response){ .status = a->status,
+                                           .type = a->type,
+                                           .headers = headers,
+                                           .body = buf_bytes(&a->text) });
     buf_drop(&a->text);
 }
 
@@ -180,7 +183,10 @@ static void send_page(struct web *w, struct http_request *r, const char *path, b
     if (options || a.status == 405) {
         headers = allow;
     }
-    http_reply(r, &(struct http_response){ a.status, a.type, headers, buf_bytes(&a.text->data) });
+    http_reply(r, &(struct http_response){ .status = a.status,
+                                           .type = a.type,
+                                           .headers = headers,
+                                           .body = buf_bytes(&a.text->data) });
     web_text_release(a.text);
 }
 
@@ -209,7 +215,8 @@ static void forbid(const struct web *w, struct http_request *r, const char *path
     if (web_has(path) && !web_is_open(path)) {
         note_scrape(w, r, 403);
     }
-    http_reply(r, &(struct http_response){ 403, "text/plain", NULL, bytes_of_text(why) });
+    http_reply(r, &(struct http_response){
+                      .status = 403, .type = "text/plain", .body = bytes_of_text(why) });
 }
 
 void web_on_monitoring(void *arg, struct http_request *r)

@@ -420,8 +420,11 @@ void call_finish(struct call *c)
     if (c->route == NULL || (c->route->flags & ROUTE_PROBE) == 0) {
         log_call(c);
     }
-    http_reply(c->request, &(struct http_response){ c->status, "application/json", c->headers,
-                                                    buf_bytes(&c->out.text) });
+    http_reply(c->request, &(struct http_response){ .status = c->status,
+                                                    .type = "application/json",
+                                                    .headers = c->headers,
+                                                    .body = buf_bytes(&c->out.text),
+                                                    .retry_after_s = c->retry_after_s });
     call_free(c);
 }
 

@@ -103,6 +103,7 @@ struct call {
     bool enveloped;     /* `out` has results, even if the status is an error */
     unsigned status;    /* HTTP status; 0 becomes 204 */
     char headers[64];
+    uint64_t retry_after_s; /* as in struct http_response */
     struct writer out;
     /* For the audit log. Any write of a mount's route is a change, without the handler's help. */
     executor_work_cb work; /* the job of call_post */

@@ -2,6 +2,7 @@
 /* Validates quotas, follows their records, and applies them to calls. */
 #include "gateway/auth/quotas.h"
 
+#include <ctype.h>
 #include <inttypes.h>
 #include <pthread.h>
 
@@ -37,6 +38,22 @@ static uint64_t share_of_role(const char *login_path, const char *role)
     char owner[LIMIT_QUOTA_PATH + RECORD_NAME + 1];
     (void)snprintf(owner, sizeof(owner), "%s/%s", login_path, role);
     return credential_share(owner);
+}
+
+/* Roles and policies are found whatever the case of their names, so quotas compare those in lower
+ * case. The names of mounts, login methods and keys are exact. */
+static char *fold_names(char *path)
+{
+    char *at = path + strlen(path);
+    if (gateway_is_within(path, "sys/policy") || gateway_is_within(path, "sys/policies")) {
+        at = path;
+    } else if (strncmp(path, LOGIN_PREFIX, strlen(LOGIN_PREFIX)) == 0) {
+        at = path + strlen(LOGIN_PREFIX) + method_path_size(path + strlen(LOGIN_PREFIX));
+    }
+    for (; *at != '\0'; at++) {
+        *at = (char)tolower((unsigned char)*at);
+    }
+    return path;
 }
 
 /* Copies the path without a final slash or star. False if the rest is not the start of a path. */
@@ -85,6 +102,7 @@ static const char *read_rule(const json_t *document, const char *name, struct qu
     } else if (stem[0] != '\0') {
         (void)snprintf(out->prefix, sizeof(out->prefix), "%s/", stem);
     }
+    (void)fold_names(out->prefix);
     return NULL;
 }
 
@@ -375,7 +393,7 @@ static enum err admit(struct call *c, uint64_t role, const char *path)
     if (v.wait_s == 0) {
         return ERR_OK;
     }
-    (void)snprintf(c->headers, sizeof(c->headers), "retry-after: %" PRIu64 "\r\n", v.wait_s);
+    c->retry_after_s = v.wait_s;
     /* A quota's name may be a tenant's, so strangers do not learn it. */
     return call_fail(c, 429, "rate limit quota exceeded: retry in %" PRIu64 " s%s%s", v.wait_s,
                      role == 0 ? "" : "; the quota is ", role == 0 ? "" : v.name);
@@ -383,12 +401,14 @@ static enum err admit(struct call *c, uint64_t role, const char *path)
 
 enum err quotas_admit(struct call *c)
 {
+    char folded[LIMIT_QUOTA_PATH + 2]; /* no quota's path is longer */
     const char *path = c->request->path + strlen(API_PREFIX);
     if (quota_table_is_empty(c->api->gateway->quotas) ||
         (c->token != NULL && gateway_is_within(path, OWN_ROUTES))) {
         return ERR_OK;
     }
-    return admit(c, c->token == NULL ? 0 : c->token->share, path);
+    (void)snprintf(folded, sizeof(folded), "%s", path);
+    return admit(c, c->token == NULL ? 0 : c->token->share, fold_names(folded));
 }
 
 enum err quotas_admit_login(struct call *c, const json_t *role)

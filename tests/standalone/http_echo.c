@@ -28,7 +28,8 @@ static void echo(struct http_request *r)
     (void)http_cookie(r, "a", cookie, sizeof cookie);
     (void)snprintf(seen, sizeof seen, "x-seen: %d|%.32s|%s|%.32s|%s|%zu\r\n", (int)r->method,
                    r->path, query, header == NULL ? "-" : header, cookie, named ? chain.size : 0);
-    http_reply(r, &(struct http_response){ 200, NULL, seen, bytes_of(r->body, r->body_size) });
+    http_reply(r, &(struct http_response){
+                      .status = 200, .headers = seen, .body = bytes_of(r->body, r->body_size) });
 }
 
 static void on_timer_closed(uv_handle_t *timer)

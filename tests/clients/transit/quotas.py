@@ -99,6 +99,26 @@ def check_the_longest_path_applies_to_each_address(api):
     assert encrypts(api) == [200]
 
 
+def check_letter_case_evades_no_quota(api):
+    api.put("sys/auth/Team", type="approle")
+    api.put("sys/auth/team", type="approle")
+    for method in ("approle", "Team", "team"):
+        credentials(api, "shop", method)
+    for path, limited, free in [
+            ("auth/approle/role/shop/role-id", "auth/approle/role/%s/role-id", "auth/approle/role/shop"),
+            ("auth/Team/role/SH*", "auth/Team/role/%s", "auth/team/role/shop")]:
+        with quota(api, "case", path=path, rate=2):
+            assert [api.send("GET", limited % name)[0] for name in ("shop", "SHOP", "sHop")] == [200, 200, 429], path
+            assert api.send("GET", free)[0] == 200
+    for root in ("sys/policy", "sys/policies/acl", "auth/cert/certs", "auth/jwt/role", "auth/kubernetes/role"):
+        with quota(api, "case", path=root + "/Tenant", rate=1):
+            assert [api.send("GET", f"{root}/{name}")[0] == 429 for name in ("tenant", "TENANT")] == [False, True], root
+    with quota(api, "case", path="transit/encrypt/k", rate=1):
+        assert encrypts(api, 2) + encrypts(api, 1, "K") == [200, 429, 200]  # another key
+    for method in ("Team", "team"):
+        api.call("DELETE", "sys/auth/" + method)
+
+
 def check_a_large_request_counts_once(api):
     with quota(api, "large", path="transit", rate=2):
         assert encrypts(api, 2, size=100000) == [200, 200]
