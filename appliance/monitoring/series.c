@@ -83,32 +83,6 @@ enum err monitoring_series_requests(const struct monitoring *w,
     return ERR_OK;
 }
 
-/* Writes a cumulative latency histogram. _count is taken from the +Inf bucket, so the two agree
- * even if requests complete during the scrape. */
-static enum err put_times(const struct counts_times *t,
-                          const char *labels,
-                          const char *name,
-                          struct buf *out)
-{
-    char full[MONITORING_LABEL], part[96], upper_bound[32] = "";
-    uint64_t all = 0;
-    (void)snprintf(part, sizeof part, "%s_bucket", name);
-    for (unsigned i = 0; i < COUNTS_BUCKETS; i++) {
-        all += counts_read(&t->bucket[i]);
-        if (i < COUNTS_BUCKETS - 1) {
-            (void)snprintf(upper_bound, sizeof upper_bound, "%g",
-                           (double)counts_bucket_us[i] / 1e6);
-        }
-        (void)snprintf(full, sizeof full, "%s,le=\"%s\"", labels,
-                       i < COUNTS_BUCKETS - 1 ? upper_bound : "+Inf");
-        TRY(monitoring_sample(out, part, full, (double)all));
-    }
-    (void)snprintf(part, sizeof part, "%s_sum", name);
-    TRY(monitoring_sample(out, part, labels, (double)counts_read(&t->sum_ns) / 1e9));
-    (void)snprintf(part, sizeof part, "%s_count", name);
-    return monitoring_sample(out, part, labels, (double)all);
-}
-
 enum err monitoring_series_durations(const struct monitoring *w,
                                      const struct monitoring_snapshot *f,
                                      const char *name,
@@ -117,9 +91,9 @@ enum err monitoring_series_durations(const struct monitoring *w,
     (void)f;
     for (unsigned i = 0; i < CELLS; i++) {
         const struct cell cell = cell_of(i);
-        const bool any = counts_answered(w->a->counts, cell.kind, cell.strict) > 0;
-        if (any) {
-            TRY(put_times(&w->a->counts->times[cell.kind][cell.strict], cell.labels, name, out));
+        const struct histogram *h = &w->a->counts->times[cell.kind][cell.strict];
+        if (histogram_count(h) > 0) {
+            TRY(histogram_print(h, name, cell.labels, out, LIMIT_METRICS));
         }
     }
     return ERR_OK;

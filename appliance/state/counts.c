@@ -5,11 +5,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-const uint64_t counts_bucket_us[COUNTS_BUCKETS - 1] = { 100,     250,     500,     1000,
-                                                        2500,    5000,    10000,   25000,
-                                                        50000,   100000,  250000,  500000,
-                                                        1000000, 2500000, 5000000, 10000000 };
-
 enum err counts_open(bool keyrings, struct counts **out)
 {
     struct counts *c = calloc(1, sizeof *c);
@@ -39,15 +34,6 @@ void counts_close(struct counts *c)
 static void add(counts_number *n, uint64_t more)
 {
     atomic_store_explicit(n, counts_read(n) + more, memory_order_relaxed);
-}
-
-static unsigned bucket_of(uint64_t ns)
-{
-    unsigned i = 0;
-    while (i < COUNTS_BUCKETS - 1 && ns > counts_bucket_us[i] * 1000) {
-        i++;
-    }
-    return i;
 }
 
 /* Counts a keyring's request. Ids are random, so their first bytes serve as the hash. */
@@ -86,10 +72,8 @@ void counts_request(const struct appliance *a, const struct counted *r, unsigned
         return;
     }
     const uint64_t took_ns = a->clock->mono_ns(a->clock->impl) - r->arrived_ns;
-    struct counts_times *t = &c->times[r->kind][r->strict];
     add(&c->request[r->kind][r->strict][r->result], times);
-    add(&t->bucket[bucket_of(took_ns)], times);
-    add(&t->sum_ns, took_ns * times);
+    histogram_add(&c->times[r->kind][r->strict], took_ns, times);
     if (c->keyrings != NULL && r->keyring_id != NULL) {
         add_keyring(c, r->keyring_id, r->result == ERR_OK, times);
     }
@@ -100,15 +84,6 @@ void counts_admin(const struct appliance *a, enum err e)
     if (a->counts != NULL && (unsigned)e < ERR_COUNT) {
         add(&a->counts->admin[e], 1);
     }
-}
-
-uint64_t counts_answered(const struct counts *c, unsigned kind, unsigned strict)
-{
-    uint64_t all = 0;
-    for (unsigned i = 0; i < COUNTS_BUCKETS; i++) {
-        all += counts_read(&c->times[kind][strict].bucket[i]);
-    }
-    return all;
 }
 
 static uint64_t results(const struct counts *c, enum err e)

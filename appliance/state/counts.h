@@ -8,18 +8,13 @@
 
 #include "appliance/state/load.h"
 #include "appliance/task/appliance.h"
+#include "base/histogram.h"
 
 #define COUNTS_KINDS 64u /* greater than every client frame type */
 #define COUNTS_STRICT 3u /* number of values of keyring policy 52 (strict) */
-#define COUNTS_BUCKETS 17u
-/* Upper bounds of the latency buckets in microseconds. The last bucket is unbounded. */
-extern const uint64_t counts_bucket_us[COUNTS_BUCKETS - 1];
 
 typedef _Atomic uint64_t counts_number;
 
-struct counts_times {
-    counts_number bucket[COUNTS_BUCKETS], sum_ns;
-};
 struct counts_keyring {
     atomic_bool used; /* set once `id` is written, which then never changes */
     uint8_t id[ID_SIZE];
@@ -30,7 +25,7 @@ _Static_assert(COUNTS_KEYRINGS > LIMIT_KEYRINGS, "every search ends at a free sl
 
 struct counts {
     counts_number request[COUNTS_KINDS][COUNTS_STRICT][ERR_COUNT];
-    struct counts_times times[COUNTS_KINDS][COUNTS_STRICT];
+    struct histogram times[COUNTS_KINDS][COUNTS_STRICT];
     counts_number admin[ERR_COUNT];
     struct counts_keyring *keyrings; /* NULL if per-keyring counters are off */
     unsigned keyrings_used;
@@ -56,7 +51,10 @@ static inline uint64_t counts_read(const counts_number *n)
     return atomic_load_explicit(n, memory_order_relaxed);
 }
 /* Returns the number of completed requests of this frame type and strict mode. */
-uint64_t counts_answered(const struct counts *c, unsigned kind, unsigned strict);
+static inline uint64_t counts_answered(const struct counts *c, unsigned kind, unsigned strict)
+{
+    return histogram_count(&c->times[kind][strict]);
+}
 /* Rejected passwords, across all kinds of login. */
 uint64_t counts_logins_refused(const struct counts *c);
 

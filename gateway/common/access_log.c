@@ -10,22 +10,18 @@
 
 #include "base/clock.h"
 #include "base/file.h"
+#include "base/histogram.h"
 #include "base/log.h"
 #include "gateway/limits.h"
 #include "gateway/common/writer.h"
 
-/* The bounds of the members' histogram, so that the two can be compared. */
-static const uint64_t bounds_us[] = { 100,     250,     500,     1000,    2500,   5000,
-                                      10000,   25000,   50000,   100000,  250000, 500000,
-                                      1000000, 2500000, 5000000, 10000000 };
-#define BOUNDS (sizeof(bounds_us) / sizeof(bounds_us[0]))
-#define LABELS "{protocol=\"%s\",operation=\"%s\",status=\"%u\""
+#define LABELS "protocol=\"%s\",operation=\"%s\",status=\"%u\""
 
 struct counter {
     const char *protocol, *operation;
     unsigned status;
     uint64_t requests, items;
-    uint64_t total_us, buckets[BOUNDS + 1];
+    struct histogram durations;
 };
 
 struct access_log {
@@ -106,12 +102,7 @@ static void count(struct access_log *l, const struct access_entry *e, uint64_t d
     }
     c->requests++;
     c->items += e->items;
-    size_t bucket = 0;
-    while (bucket < BOUNDS && duration_us > bounds_us[bucket]) {
-        bucket++;
-    }
-    c->buckets[bucket]++;
-    c->total_us += duration_us;
+    histogram_add(&c->durations, duration_us * 1000, 1);
 }
 
 static void write_field(struct writer *w, const char *start, const char *value)
@@ -203,7 +194,7 @@ void access_log_metrics(const struct access_log *l,
                         struct writer *out)
 {
     for (const struct counter *c = l->counters; c < l->counters + l->counter_count; c++) {
-        writer_format(out, "%s" LABELS "} %" PRIu64 "\n", name, c->protocol, c->operation,
+        writer_format(out, "%s{" LABELS "} %" PRIu64 "\n", name, c->protocol, c->operation,
                       c->status, items ? c->items : c->requests);
     }
 }
@@ -212,15 +203,8 @@ void access_log_durations(const struct access_log *l, const char *name, struct w
 {
     for (const struct counter *c = l->counters; c < l->counters + l->counter_count; c++) {
         char labels[160];
-        uint64_t below = 0;
         (void)snprintf(labels, sizeof(labels), LABELS, c->protocol, c->operation, c->status);
-        for (size_t i = 0; i < BOUNDS; i++) {
-            below += c->buckets[i];
-            writer_format(out, "%s_bucket%s,le=\"%g\"} %" PRIu64 "\n", name, labels,
-                          (double)bounds_us[i] / 1e6, below);
-        }
-        writer_format(out, "%s_bucket%s,le=\"+Inf\"} %" PRIu64 "\n", name, labels, c->requests);
-        writer_format(out, "%s_sum%s} %.6f\n", name, labels, (double)c->total_us / 1e6);
-        writer_format(out, "%s_count%s} %" PRIu64 "\n", name, labels, c->requests);
+        out->failed = out->failed || histogram_print(&c->durations, name, labels, &out->text,
+                                                     LIMIT_GATEWAY_RESPONSE) != ERR_OK;
     }
 }
