@@ -6,20 +6,37 @@
 #include <string.h>
 #include <sys/param.h>
 
-#define MOVES_MAX 8u /* attempts to read a name that keeps moving */
+#define MOVES_MAX 16u /* attempts to read a name that keeps moving */
 
-static enum err read_record(const struct record_store *store,
-                            enum stored_kind kind,
-                            const char *name,
-                            unsigned flags,
-                            struct buf *out)
+enum err named_kmip_follow(const struct record_store *store,
+                           struct named_kmip_claim *x,
+                           unsigned flags,
+                           named_kmip_holds_cb holds,
+                           void *arg)
 {
-    struct ringkeep_record record = { stored_row(kind)->space, name, 0 };
-    const enum err e = (enum err)ringkeep_record_get(store->client, store->keyring_id, &record,
-                                                     flags, (struct ringkeep_data *)out);
-    REQUIRE(e != ERR_ROLE && e != ERR_USAGE && e != ERR_BAD_CONTENT && e != ERR_LOGIN_REQUIRED,
-            ERR_NOTFOUND);
-    return e;
+    uint8_t id[ID_SIZE] = { 0 };
+    for (unsigned i = 0; i < MOVES_MAX; i++) {
+        BUF_SCOPED value = { 0 };
+        struct ringkeep_record record = { stored_row(x->kind)->space, x->name, 0 };
+        enum err e = (enum err)ringkeep_record_get(store->client, store->keyring_id, &record, flags,
+                                                   (struct ringkeep_data *)&value);
+        x->revision = record.revision;
+        x->shared = value.size == KMIP_SHARED_CLAIM;
+        TRY(e);
+        REQUIRE(kmip_claim_holder(buf_bytes(&value)).size > 0, ERR_BAD_CONTENT);
+        /* The claim is free, unless a ReKey has moved it since the last read. */
+        REQUIRE(!id_equal(id, value.data), ERR_NOTFOUND);
+        memcpy(id, value.data, ID_SIZE);
+        e = holds(arg, x->name, id);
+        REQUIRE(e == ERR_NOTFOUND, e);
+    }
+    return ERR_CONFLICT;
+}
+
+static bool finds_nothing(enum err e)
+{
+    return e == ERR_NOTFOUND || e == ERR_ROLE || e == ERR_USAGE || e == ERR_BAD_CONTENT ||
+           e == ERR_LOGIN_REQUIRED;
 }
 
 enum err named_kmip_state(const struct record_store *store,
@@ -31,8 +48,13 @@ enum err named_kmip_state(const struct record_store *store,
     BUF_SCOPED attributes = { 0 };
     struct ringkeep_object o;
     char hex[2 * ID_SIZE + 1];
-    TRY(read_record(store, STORED_KMIP_STATE, hex_from(bytes_of(id, ID_SIZE), hex), flags, out));
-    const enum err e = record_find(store, id, flags, &attributes, &o);
+    struct ringkeep_record record = { stored_row(STORED_KMIP_STATE)->space,
+                                      hex_from(bytes_of(id, ID_SIZE), hex), 0 };
+    enum err e = (enum err)ringkeep_record_get(store->client, store->keyring_id, &record, flags,
+                                               (struct ringkeep_data *)out);
+    REQUIRE(!finds_nothing(e), ERR_NOTFOUND);
+    TRY(e);
+    e = record_find(store, id, flags, &attributes, &o);
     *exists = e == ERR_OK;
     return e == ERR_NOTFOUND ? ERR_OK : e;
 }
@@ -61,30 +83,28 @@ static void add_holder(struct named_kmip_holders *h, const uint8_t id[ID_SIZE], 
     }
 }
 
+static enum err add_if_holder(void *arg, const char *name, const uint8_t id[ID_SIZE])
+{
+    BUF_SCOPED state = { 0 };
+    const struct search *s = arg;
+    bool exists = false;
+    TRY(named_kmip_state(s->store, id, s->flags, &state, &exists));
+    const struct bytes attributes = kmip_state_attributes(buf_bytes(&state));
+    REQUIRE(exists && kmip_state_claims(attributes, name), ERR_NOTFOUND);
+    add_holder(s->out, id, attributes);
+    return ERR_OK;
+}
+
 static enum err follow(struct search *s, const char *name)
 {
-    uint8_t id[ID_SIZE] = { 0 };
-    for (unsigned i = 0; i < MOVES_MAX; i++) {
-        BUF_SCOPED claim = { 0 };
-        BUF_SCOPED state = { 0 };
-        bool exists = false;
-        enum err e = read_record(s->store, s->kind, name, s->flags, &claim);
-        REQUIRE(e == ERR_OK || e == ERR_NOTFOUND, e);
-        s->shared = s->shared || claim.size == KMIP_SHARED_CLAIM;
-        /* The claim is free, unless a ReKey has moved it since the last read. */
-        if (kmip_claim_holder(buf_bytes(&claim)).size == 0 || id_equal(claim.data, id)) {
-            return ERR_OK;
-        }
-        memcpy(id, claim.data, ID_SIZE);
-        e = named_kmip_state(s->store, id, s->flags, &state, &exists);
-        REQUIRE(e == ERR_OK || e == ERR_NOTFOUND, e);
-        const struct bytes attributes = kmip_state_attributes(buf_bytes(&state));
-        if (exists && kmip_state_claims(attributes, name)) {
-            add_holder(s->out, id, attributes);
-            return ERR_OK;
-        }
+    struct named_kmip_claim x = { .kind = s->kind };
+    if (strlen(name) >= sizeof x.name) {
+        return ERR_OK; /* no claim has such a name */
     }
-    return ERR_CONFLICT;
+    memcpy(x.name, name, strlen(name));
+    const enum err e = named_kmip_follow(s->store, &x, s->flags, add_if_holder, s);
+    s->shared = s->shared || x.shared;
+    return finds_nothing(e) ? ERR_OK : e;
 }
 
 static bool on_claim(void *arg, const struct ringkeep_record *record)

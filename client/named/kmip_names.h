@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Reads the claims to KMIP names (gateway/kmip/names.h) for a caller that is none of their owners.
+/* Reads the claims to KMIP names (gateway/kmip/names.h).
  * `flags` are those of ringkeep_record_get. A login that cannot read records finds nothing. */
 #ifndef RINGKEEP_CLIENT_NAMED_KMIP_NAMES_H
 #define RINGKEEP_CLIENT_NAMED_KMIP_NAMES_H
@@ -18,6 +18,22 @@ struct named_kmip_holders {
     size_t count;
     struct named_kmip_holder at[NAMED_KMIP_HOLDERS];
 };
+
+struct named_kmip_claim {
+    enum stored_kind kind;
+    char name[KMIP_STATE_CLAIM];
+    uint64_t revision; /* 0 if there is no record */
+    bool shared;
+};
+/* Returns ERR_NOTFOUND if there is no such object, or if it does not support the claim. */
+typedef enum err (*named_kmip_holds_cb)(void *arg, const char *name, const uint8_t id[ID_SIZE]);
+/* Reads the claim into x until `holds` accepts its object. ERR_NOTFOUND if it is free. Unlike the
+ * functions below, it reports a login that cannot read records, and a damaged claim. */
+enum err named_kmip_follow(const struct record_store *store,
+                           struct named_kmip_claim *x,
+                           unsigned flags,
+                           named_kmip_holds_cb holds,
+                           void *arg) MUST_USE;
 
 /* The state of a revoked key can outlast it, so *exists tells whether the object does. */
 enum err named_kmip_state(const struct record_store *store,

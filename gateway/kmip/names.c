@@ -11,30 +11,24 @@
 #include "client/named/kmip_names.h"
 #include "proto/version.h"
 
-struct claim {
-    enum stored_kind kind;
-    char name[KMIP_STATE_CLAIM];
-    uint64_t revision; /* 0 if there is no record */
-    bool shared;
-};
-
 /* Imported identifiers, which end like versions, have one namespace for all types. */
-static struct claim common_claim(const char *name, bool is_public)
+static struct named_kmip_claim common_claim(const char *name, bool is_public)
 {
-    struct claim x = { .kind = is_public && named_label_stem(name) == 0 ? STORED_KMIP_PUBLIC_NAME
-                                                                        : STORED_KMIP_NAME };
+    struct named_kmip_claim x = { .kind = is_public && named_label_stem(name) == 0
+                                              ? STORED_KMIP_PUBLIC_NAME
+                                              : STORED_KMIP_NAME };
     (void)snprintf(x.name, sizeof x.name, "%s", name);
     return x;
 }
 
-static struct claim own_claim(const struct claim *common, struct bytes owner)
+static struct named_kmip_claim own_claim(const struct named_kmip_claim *common, struct bytes owner)
 {
-    struct claim x = { .kind = common->kind };
+    struct named_kmip_claim x = { .kind = common->kind };
     kmip_state_own_claim(x.kind, common->name, owner, x.name);
     return x;
 }
 
-static struct ringkeep_record record_of(const struct claim *x)
+static struct ringkeep_record record_of(const struct named_kmip_claim *x)
 {
     return (struct ringkeep_record){ stored_row(x->kind)->space, x->name, x->revision };
 }
@@ -70,34 +64,31 @@ bool kmip_is_neighbors(const struct kmip_call *c, const struct kmip_object *o, s
 
 /* -- finding -- */
 
-/* Returns ERR_NOTFOUND if the claim is free. It reads such a claim again, because a ReKey may have
- * moved it meanwhile. */
+struct loading {
+    struct kmip_call *call;
+    unsigned flags;
+    struct kmip_object *object;
+};
+
+static enum err load_if_holder(void *arg, const char *name, const uint8_t id[ID_SIZE])
+{
+    const struct loading *l = arg;
+    TRY(kmip_load(l->call, id, l->flags, l->object));
+    return kmip_state_claims(buf_bytes(&l->object->list.buf), name) ? ERR_OK : ERR_NOTFOUND;
+}
+
+/* Returns ERR_NOTFOUND if the claim is free. */
 static enum err load_holder(struct kmip_call *c,
-                            struct claim *x,
+                            struct named_kmip_claim *x,
                             unsigned flags,
                             struct kmip_object *o)
 {
-    uint8_t id[ID_SIZE] = { 0 };
-    for (unsigned i = 0; i < LIMIT_KMIP_ATTEMPTS; i++) {
-        __attribute__((cleanup(ringkeep_data_free))) struct ringkeep_data value = { 0 };
-        struct ringkeep_record record = { stored_row(x->kind)->space, x->name, 0 };
-        enum err e = (enum err)ringkeep_record_get(c->client, c->keyring, &record, flags, &value);
-        x->revision = record.revision;
-        x->shared = value.size == KMIP_SHARED_CLAIM;
-        TRY(e);
-        REQUIRE(value.size == ID_SIZE || x->shared, ERR_BAD_CONTENT);
-        REQUIRE(!id_equal(id, value.data), ERR_NOTFOUND);
-        memcpy(id, value.data, ID_SIZE);
-        e = kmip_load(c, id, flags, o);
-        if (e == ERR_OK ? kmip_state_claims(buf_bytes(&o->list.buf), x->name) : e != ERR_NOTFOUND) {
-            return e;
-        }
-    }
-    return ERR_CONFLICT;
+    return named_kmip_follow(&(struct record_store){ c->client, c->keyring }, x, flags,
+                             load_if_holder, &(struct loading){ c, flags, o });
 }
 
 static enum err load_only_holder(struct kmip_call *c,
-                                 const struct claim *common,
+                                 const struct named_kmip_claim *common,
                                  unsigned flags,
                                  struct kmip_object *o)
 {
@@ -117,7 +108,7 @@ static enum err load_only_holder(struct kmip_call *c,
 
 /* The common claim goes first, because a gateway of 1.0.0 moves only that one. */
 static enum err find(struct kmip_call *c,
-                     struct claim *common,
+                     struct named_kmip_claim *common,
                      struct bytes owner,
                      unsigned flags,
                      struct kmip_object *o)
@@ -131,7 +122,7 @@ static enum err find(struct kmip_call *c,
     if (e == ERR_OK && has_user(o, owner)) {
         return ERR_OK;
     }
-    struct claim own = own_claim(common, owner);
+    struct named_kmip_claim own = own_claim(common, owner);
     const enum err found = load_holder(c, &own, flags, &other);
     REQUIRE(found != ERR_NOTFOUND, e);
     kmip_object_drop(o);
@@ -143,7 +134,7 @@ static enum err find(struct kmip_call *c,
 enum err kmip_by_uid(
     struct kmip_call *c, const char *uid, struct bytes owner, unsigned flags, struct kmip_object *o)
 {
-    struct claim common = { .kind = STORED_KMIP_NAME };
+    struct named_kmip_claim common = { .kind = STORED_KMIP_NAME };
     uint8_t id[ID_SIZE];
     const enum err by_id =
         hex_to(uid, id, ID_SIZE) == ERR_OK ? kmip_load(c, id, flags, o) : ERR_NOTFOUND;
@@ -163,7 +154,7 @@ enum err kmip_by_uid(
 enum err kmip_by_name(
     struct kmip_call *c, const char *name, bool is_public, unsigned flags, struct kmip_object *o)
 {
-    struct claim common = common_claim(name, is_public);
+    struct named_kmip_claim common = common_claim(name, is_public);
     const enum err e = find(c, &common, kmip_seeker(c), flags, o);
     if (e != ERR_NOTFOUND || common.shared) {
         return e;
@@ -207,7 +198,7 @@ static enum err has_own_names(const struct kmip_call *c, bool *out)
 struct taking {
     const struct kmip_object *object, *from; /* either may hold the name already */
     bool reassigns;                          /* the object holds it for its last owner */
-    struct claim common, own;
+    struct named_kmip_claim common, own;
     bool wants_own, shares;  /* the object gets an own claim; another keeps the common one */
     uint8_t holder[ID_SIZE]; /* of the common claim afterwards */
 };
@@ -278,7 +269,7 @@ static enum err check(struct kmip_call *c, struct taking *t)
 }
 
 static enum err put(struct kmip_call *c,
-                    const struct claim *x,
+                    const struct named_kmip_claim *x,
                     const uint8_t id[ID_SIZE],
                     bool shared)
 {
@@ -392,7 +383,7 @@ void kmip_release(struct kmip_call *c, const struct kmip_object *before, struct 
     KMIP_OBJECT_SCOPED holder = { 0 };
     for (struct kmip_claims i = { .attributes = buf_bytes(&before->list.buf) };
          kmip_claims_next(&i);) {
-        struct claim x = { .kind = i.kind };
+        struct named_kmip_claim x = { .kind = i.kind };
         if (kmip_state_claims(after, i.name)) {
             continue;
         }
