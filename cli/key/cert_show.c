@@ -31,6 +31,7 @@ enum err cert_describe(struct bytes der, json_t *row)
     const int64_t now_s = (int64_t)clock_wall_s(clock_system());
     const enum err e = x509_facts_read(der, &f);
     (void)json_object_del(row, "type");
+    (void)json_object_del(row, "type_title");
     (void)json_object_del(row, "bits");
     if (e == ERR_DATA_INVALID) {
         REQUIRE(json_object_set_new(row, "state", json_string("unreadable")) == 0, ERR_NOMEM);

@@ -145,23 +145,16 @@ static void show_on_terminal(const struct key_listing *l,
     (void)fputs(id[0] == '\0' ? "-" : id, l->s->out);
 }
 
-void key_listing_type(json_t *row, struct key_type type)
+void key_listing_type(json_t *row, struct key_type type, const char *named, bool derived)
 {
-    (void)json_object_set_new(row, "type",
-                              strcmp(type.name, "-") == 0 ? json_null() : json_string(type.name));
+    char title[KEY_TYPE_TITLE];
+    const bool is_key = strcmp(type.name, "-") != 0;
+    (void)json_object_set_new(row, "type", is_key ? json_string(type.name) : json_null());
     (void)json_object_set_new(row, "bits",
                               type.bits == 0 ? json_null() : json_integer((json_int_t)type.bits));
-}
-
-void key_listing_type_text(const json_t *row, char *out, size_t size)
-{
-    const char *type = format_field(row, "type");
-    const long long bits = json_integer_value(json_object_get(row, "bits"));
-    if (bits != 0 && type[0] != '\0' && strpbrk(type, "0123456789") == NULL) {
-        (void)snprintf(out, size, "%s %lld", type, bits);
-    } else {
-        (void)snprintf(out, size, "%s", type);
-    }
+    (void)json_object_set_new(row, "type_title",
+                              is_key ? json_string(key_type_title(type, named, derived, title))
+                                     : json_null());
 }
 
 struct key_listing key_listing_begin(struct cli *s)
@@ -209,7 +202,7 @@ bool key_listing_object(void *arg, const struct ringkeep_object *o)
         (void)json_object_set_new(row, "label", json_null());
     }
     (void)json_object_set_new(row, "id", json_string(id));
-    key_listing_type(row, key_type_of(list));
+    key_listing_type(row, key_type_of(list), "", false);
     if (l->layout == KEY_LAYOUT_BRIEF) {
         (void)json_object_set_new(row, "label", json_string_nocheck(label));
         object_table_add(l->s, &l->table, row);

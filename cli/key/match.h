@@ -92,12 +92,10 @@ struct key_listing {
 struct key_listing key_listing_begin(struct cli *s);
 /* A ringkeep_object_cb that adds the object to the key_listing in `arg`. */
 bool key_listing_object(void *arg, const struct ringkeep_object *o);
-/* Formats a row's fields "type" and "bits" as in "AES 256" or "P-256"; "" if it has no type. */
-void key_listing_type_text(const json_t *row, char *out, size_t size);
 /* Adds a JSON row and takes ownership of it. Returns false if writing the output failed. */
 bool key_listing_add(struct key_listing *l, json_t *row);
-/* Sets a row's type and bits. */
-void key_listing_type(json_t *row, struct key_type type);
+/* Sets a row's type, bits and type_title. The arguments are those of key_type_title. */
+void key_listing_type(json_t *row, struct key_type type, const char *named, bool derived);
 const char *key_class_name(uint64_t class);
 /* Prints the rows that a terminal has not shown yet. key_listing_end includes this. */
 void key_listing_flush(struct key_listing *l);

@@ -11,16 +11,15 @@ enum column { LABEL, TYPE, CLASS, ID, OBJECT, COLUMNS };
 
 struct cells {
     const char *cell[COLUMNS];
-    char type[LIMIT_NAME], object[SHORT_ID_DIGITS + 1];
+    char object[SHORT_ID_DIGITS + 1];
 };
 
 static const char *const *fill(struct cells *c, const json_t *row)
 {
-    key_listing_type_text(row, c->type, sizeof c->type);
     (void)snprintf(c->object, sizeof c->object, "%.*s", (int)SHORT_ID_DIGITS,
                    format_field(row, "object"));
     c->cell[LABEL] = format_field(row, "label");
-    c->cell[TYPE] = c->type;
+    c->cell[TYPE] = format_field(row, "type_title");
     c->cell[CLASS] = format_field(row, "class");
     c->cell[ID] = format_field(row, "id");
     c->cell[OBJECT] = c->object;

@@ -263,6 +263,12 @@ static json_t *fields_of(const struct ringkeep_named *key,
         secrecy_describe_key(buf_bytes(&m->attributes), all);
         (void)json_object_update(all, certificate);
     }
+    if (key != NULL) {
+        char title[KEY_TYPE_TITLE];
+        const struct key_type stored =
+            m == NULL ? (struct key_type){ "", 0 } : key_type_of(buf_bytes(&m->attributes));
+        put_text(all, "type_title", key_type_title(stored, key->type, key->derived, title));
+    }
     if (key != NULL && m != NULL) {
         put_versions(all, key);
     }
@@ -273,9 +279,10 @@ static json_t *fields_of(const struct ringkeep_named *key,
 static void print_row(struct cli *s, const struct ringkeep_named *key)
 {
     const uint32_t oldest = key_version_oldest(key);
-    char name[RINGKEEP_NAME_MAX + 1], type[LIMIT_NAME], versions[32], next[FORMAT_TIME_SIZE] = "-";
+    char name[RINGKEEP_NAME_MAX + 1], type[KEY_TYPE_TITLE], versions[32],
+        next[FORMAT_TIME_SIZE] = "-";
     (void)snprintf(name, sizeof name, "%s", key->name);
-    (void)snprintf(type, sizeof type, "%s", key_type_title(key->type, key->derived));
+    (void)key_type_title((struct key_type){ "", 0 }, key->type, key->derived, type);
     output_clean(name);
     output_clean(type);
     if (oldest < key->latest_version) {

@@ -11,19 +11,11 @@
 #include "cli/format.h"
 #include "cli/key/match.h"
 #include "cli/table.h"
-#include "proto/key/key_type.h"
 #include "proto/key/pkcs11_numbers.h"
 
 #define NAME_SIZE 64u
 #define LIST_SIZE 1024u
 #define HOUR_SECONDS 3600
-
-const char *key_type_title(const char *type, bool derived)
-{
-    const struct key_type_row *row = key_type_named(type);
-    /* The title of an HMAC key names a size, which this key may not have. */
-    return row != NULL && row->key_type != CKK_GENERIC_SECRET && !derived ? row->title : type;
-}
 
 struct lines {
     json_t *all;   /* the fields that have no line yet */
@@ -90,27 +82,17 @@ static void move_if_set(struct lines *l, const char *field, const char *name)
 
 static void add_identity(struct lines *l)
 {
-    char type[LIMIT_NAME];
     const bool named = json_object_get(l->all, "name") != NULL;
     move(l, named ? "name" : "label", "label");
     if (strcmp(format_field(l->all, "label"), format_field(l->lines, "label")) != 0) {
         move_if_set(l, "label", "object label");
     }
     drop(l, "label");
-    /* The attributes of an HMAC key or a derived key would only show "generic". */
-    if (json_object_get(l->all, "algorithm") != NULL &&
-        !json_is_true(json_object_get(l->all, "derived")) && !format_is(l->all, "type", "hmac")) {
-        (void)json_object_set(l->all, "type", json_object_get(l->all, "algorithm"));
-    }
-    key_listing_type_text(l->all, type, sizeof type);
-    if (json_object_get(l->all, "algorithm") == NULL) {
-        (void)snprintf(type, sizeof type, "%s",
-                       key_type_title(format_field(l->all, "type"),
-                                      json_is_true(json_object_get(l->all, "derived"))));
-    }
+    const char *type = format_field(l->all, "type_title");
     const char *class = format_field(l->all, "class");
     add(l, "type", json_sprintf("%s%s%s", type, class[0] == '\0' ? "" : ", ", class));
     drop(l, "type");
+    drop(l, "type_title");
     drop(l, "algorithm");
     drop(l, "bits");
     drop(l, "class");

@@ -9,7 +9,5 @@
 
 /* Prints the fields that a pipe would get, in a reader's words. It changes `fields`. */
 void key_show_brief(const struct cli *s, json_t *fields);
-/* Returns "AES 256" for the transit type "aes256-gcm96", or `type` itself if it has no title. */
-const char *key_type_title(const char *type, bool derived);
 
 #endif

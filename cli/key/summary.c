@@ -349,7 +349,7 @@ json_t *key_summaries_row(const struct key_summaries *k,
     put_text(row, "class",
              stored_is_record(t.newest->kind) ? stored_row(head->kind)->noun
                                               : key_class_name(d->class));
-    key_listing_type(row, d->type);
+    key_listing_type(row, d->type, state.type, (state.flags & KEY_DERIVED) != 0);
     if ((state.flags & KEY_DERIVED) != 0 || strcmp(state.type, "hmac") == 0) {
         put_text(row, "type", state.type); /* the attributes would only show "generic" */
     }

@@ -8,6 +8,7 @@
 #include <strings.h>
 
 #include "base/parse.h"
+#include "proto/key/key_type.h"
 #include "proto/key/pkcs11_numbers.h"
 #include "proto/key/template.h"
 
@@ -141,20 +142,14 @@ bool key_type_parse(const char *given, struct key_shape *out)
     return true;
 }
 
-struct key_type key_type_of(struct bytes attributes)
+static struct key_type describe(uint64_t type,
+                                const struct curve_row *curve,
+                                uint64_t parameter_set,
+                                uint64_t bits)
 {
-    struct key_type t = { "-", 0 };
-    struct bytes params = { NULL, 0 };
-    uint64_t type = 0;
-    if (template_get_u64(attributes, CKA_KEY_TYPE, &type) != ERR_OK) {
-        return t;
-    }
-    const struct pqc_row *set = pqc_find(type, template_u64_or_zero(attributes, CKA_PARAMETER_SET));
-    const struct curve_row *curve = NULL;
-    if (template_get(attributes, CKA_EC_PARAMS, &params) == ERR_OK) {
-        curve = curve_of_params(params);
-    }
-    const char *name;
+    struct key_type t = { .bits = curve != NULL ? curve->bits : bits };
+    const struct pqc_row *set = pqc_find(type, parameter_set);
+    const char *name = NULL;
     if (curve != NULL) {
         name = curve->name;
     } else if (set != NULL) {
@@ -167,20 +162,52 @@ struct key_type key_type_of(struct bytes attributes)
         name = "ChaCha20";
     } else if (type == CKK_GENERIC_SECRET) {
         name = "generic";
-    } else {
-        name = NULL;
     }
     if (name != NULL) {
         (void)snprintf(t.name, sizeof(t.name), "%s", name);
     } else {
         (void)snprintf(t.name, sizeof(t.name), "CKK 0x%llx", (unsigned long long)type);
     }
-    if (curve != NULL) {
-        t.bits = curve->bits;
-    } else if (type == CKK_RSA) {
-        t.bits = template_u64_or_zero(attributes, CKA_MODULUS_BITS);
-    } else {
-        t.bits = 8 * template_u64_or_zero(attributes, CKA_VALUE_LEN);
-    }
     return t;
+}
+
+struct key_type key_type_of(struct bytes attributes)
+{
+    struct bytes params = { NULL, 0 };
+    uint64_t type = 0;
+    if (template_get_u64(attributes, CKA_KEY_TYPE, &type) != ERR_OK) {
+        return (struct key_type){ "-", 0 };
+    }
+    const bool has_curve = template_get(attributes, CKA_EC_PARAMS, &params) == ERR_OK;
+    return describe(type, has_curve ? curve_of_params(params) : NULL,
+                    template_u64_or_zero(attributes, CKA_PARAMETER_SET),
+                    type == CKK_RSA ? template_u64_or_zero(attributes, CKA_MODULUS_BITS)
+                                    : 8 * template_u64_or_zero(attributes, CKA_VALUE_LEN));
+}
+
+const char *key_type_title(struct key_type t,
+                           const char *named,
+                           bool derived,
+                           char out[KEY_TYPE_TITLE])
+{
+    const struct key_type_row *row = key_type_named(named);
+    const char *prefix = derived ? "derived " : "";
+    if (row != NULL && row->key_type == CKK_EC && t.name[0] == '\0') {
+        prefix = "ECDSA "; /* without the key's attributes, no class or usage is shown beside it */
+    }
+    if (row != NULL && row->key_type == CKK_GENERIC_SECRET) {
+        t = (struct key_type){ "HMAC", t.bits };
+    } else if (row != NULL) {
+        const bool has_curve = row->key_type == CKK_EC || row->key_type == CKK_EC_EDWARDS;
+        t = describe(row->key_type, has_curve ? curve_find(row->size) : NULL, row->size,
+                     row->key_type == CKK_RSA ? row->size : 8 * row->size);
+    } else if (t.name[0] == '\0') { /* a later release's type */
+        (void)snprintf(t.name, sizeof t.name, "%s", named);
+    }
+    const int size = snprintf(out, KEY_TYPE_TITLE, "%s%s", prefix, t.name);
+    if (t.bits != 0 && strpbrk(t.name, "0123456789") == NULL) {
+        (void)snprintf(out + size, KEY_TYPE_TITLE - (size_t)size, " %llu",
+                       (unsigned long long)t.bits);
+    }
+    return out;
 }

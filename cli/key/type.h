@@ -26,5 +26,12 @@ struct key_type {
 };
 /* Returns the key type and size that an object's attributes or a template specify. */
 struct key_type key_type_of(struct bytes attributes);
+#define KEY_TYPE_TITLE 64u
+/* Spells a type for people, as in "AES 256" or "P-256", and returns `out`. `named` is a named key's
+ * type, or "". It outranks t, because derived and HMAC keys are stored as generic secrets. */
+const char *key_type_title(struct key_type t,
+                           const char *named,
+                           bool derived,
+                           char out[KEY_TYPE_TITLE]);
 
 #endif

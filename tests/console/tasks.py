@@ -222,11 +222,11 @@ def key_table(page):
     sh('"$BUILD/ringkeep" app add tenants --derived --transit --gateway gateway/gateway.conf')
     page.go("keys/demo")
     types = dict(zip(page.texts("tbody th"), page.texts("[data-title=Type]")))
-    same("a type has one spelling", [types[name] for name in (NAME, "tenants", "hmac:256")], ["AES 256secret key", "AES 256derived key", "HMAC 256secret key"])
+    same("a type has one spelling", [types[name] for name in (NAME, "tenants", "hmac:256")], ["AES 256secret key", "derived AES 256secret key", "HMAC 256secret key"])
     same("no date is wrapped", set(page.value("probe.all('tbody .date').map((date) => date.getClientRects().length)")), {1})
     page.inspect("full-key-table")
     page.press("tenants")
-    has("the key's page spells it alike", page.texts("dd"), "AES 256 derived key")
+    has("the key's page spells it alike", page.texts("dd"), "derived AES 256 secret key")
 
 
 def deleted_keys(page):

@@ -118,6 +118,9 @@ t "it gives the rotation in days" on_screen '^rotation +every 90 days$'
 t "it says who can delete the key" on_screen '^deletion +denied, except to PKCS#11 applications$'
 t "key config names a minimum version" shows '^decrypt, verify +from version 2$' key config demo orders --min-decryption 2 "${user[@]}"
 t "key config has no field name or type of Vault" lacks '^[a-z]+_[a-z]|aes256-gcm96'
+t "an HMAC key is created" shows '^macs +HMAC +1 +-$' key create demo macs --type hmac:256 "${user[@]}"
+t "key list spells its type like the others" shows '^macs +HMAC 256 ' key list demo "${user[@]}"
+t "JSON keeps its type beside the title" is "$(client --json key show demo macs "${user[@]}" | jq -r '.type + "/" + .type_title')" "hmac/HMAC 256"
 t "key config shows a protection" shows '^deletion +protected in every protocol$' key config demo plain --deletion protect "${user[@]}"
 t "key show --verbose has the fields of a pipe" shows '^min_decryption_version +2$' key show demo orders --verbose "${user[@]}"
 t "key list --objects fits" fits key list demo --objects "${user[@]}"

@@ -8,7 +8,7 @@ import { live } from "../live.js";
 import { list } from "../table.js";
 import { badge, button, heading, link, properties, section, shortId } from "../widgets.js";
 import { trials } from "./key_trial.js";
-import { downloads, expiry, lastUse, rotate, typeOf } from "./keys.js";
+import { downloads, expiry, lastUse, rotate } from "./keys.js";
 
 const HOUR_S = 3600;
 const DAY_S = 86400;
@@ -84,7 +84,7 @@ function changeState(keys, key) {
 
 /** @param {Json} key */
 const attributes = (key) => properties({
-  Type: `${typeOf({ type: key.derived || key.type === "hmac" ? key.type : key.algorithm, bits: key.bits })} ${key.derived ? "derived key" : key.class}`,
+  Type: `${key.type_title} ${key.class}`,
   State: key.versions_differ ? `${key.state}; some versions differ` : key.state,
   Usage: key.usage.join(", "),
   Extractable: key.class !== "public key" && (key.extractable ? "yes" : "no"),

@@ -23,16 +23,6 @@ export function typeChoices(signingOnly) {
   return Object.fromEntries(types.filter(({ signs }) => signs || !signingOnly).map(({ type, title }) => [type, title]));
 }
 
-/** @type {Record<string, string>} Derived and HMAC keys come with transit's name of their type, and other keys with these. */
-const SPELLING = { "aes128-gcm96": "AES 128", "aes192-gcm96": "AES 192", "aes256-gcm96": "AES 256", "chacha20-poly1305": "ChaCha20",
-  ed25519: "ED25519", hmac: "HMAC" };
-
-/** @param {Json} row */
-export function typeOf({ type, bits }) {
-  const name = SPELLING[type] || type;
-  return bits && !/\d/.test(name) ? `${name} ${bits}` : name;
-}
-
 /** @param {number | null} seconds */
 const day = (seconds) => (seconds ? time(seconds).slice(0, 10) : "");
 
@@ -54,7 +44,7 @@ function keyLink(keyring, row) {
 /** @param {string} keyring @returns {Column[]} */
 const keyColumns = (keyring) => [
   { title: "Label", field: "label", cell: (row) => [keyLink(keyring, row), below(row.certificates > 0 && plural(row.certificates, "certificate"))] },
-  { title: "Type", field: "type", cell: (row) => [typeOf(row), below(SPELLING[row.type] && row.type !== "hmac" ? "derived key" : row.class)] },
+  { title: "Type", field: "type_title", cell: (row) => [row.type_title, below(row.class)] },
   { title: "Versions", field: "latest_version", cell: ({ oldest_version: oldest, latest_version: latest, problem }) =>
     [oldest === latest ? String(latest || "–") : `${oldest}–${latest}`, problem && h("div", {}, badge("warning", problem))] },
   { title: "Created", field: "created", cell: (row) => [day(row.created) || "–", below(row.end_date && `expires ${row.end_date}`)] },
@@ -67,7 +57,7 @@ const keyColumns = (keyring) => [
 const OBJECT_COLUMNS = [
   { title: "Label", field: "label", cell: ({ label }) => (AUXILIARY.test(label) ? h("span", { class: "hint" }, label) : label) },
   { title: "Class", field: "class" },
-  { title: "Type", field: "type", cell: typeOf },
+  { title: "Type", field: "type_title" },
   { title: "Object ID", field: "object", cell: ({ object }) => shortId(object) },
 ];
 
