@@ -49,6 +49,7 @@ static void unknown_type(const struct appliance *a, struct client *c, const stru
 void dispatch_frame(struct appliance *a, struct client *c, const struct frame *frame)
 {
     const struct op_row *row = dispatch_find(frame->type);
+    c->heard_ms = clock_mono_ms(a->clock);
     if (row == NULL) {
         unknown_type(a, c, frame);
         return;

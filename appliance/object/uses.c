@@ -368,7 +368,7 @@ static void take_callers(struct request *r, struct bytes list)
 void op_uses(struct request *r)
 {
     const Ringkeep__Uses *m = r->message;
-    if (m->gateway || m->has_schedule) {
+    if (m->gateway || m->has_schedule || m->has_schedules_after) {
         op_watch(r);
         return;
     }

@@ -12,6 +12,8 @@
 
 #include "proto/wire.h"
 
+#define SCHEDULES_PAGE 2048u
+
 static void on_stored(struct request *r, enum err e, const struct outcome *outcome)
 {
     (void)outcome;
@@ -63,11 +65,44 @@ static void note_rotation(struct request *r, const Ringkeep__Uses *note)
     }
 }
 
+static enum err read_schedules(const struct request *r, uint64_t after, struct buf *out)
+{
+    STORE_CURSOR_SCOPED *cursor = NULL;
+    uint8_t row[2 * sizeof(uint64_t)];
+    const size_t limit = SCHEDULES_PAGE * sizeof row;
+    const struct bytes keyring = bytes_of(r->session.keyring_id, ID_SIZE);
+    const struct rows_key first = rows_key_number(keyring, after + 1);
+    struct bytes key, due;
+    enum err e = ERR_OK;
+    REQUIRE(session_sees_private(&r->session), ERR_LOGIN_REQUIRED);
+    TRY(store_cursor_open(r->view, STORE_ROTATIONS, keyring, rows_key_bytes(&first), &cursor));
+    while (out->size < limit && (e = store_cursor_next(cursor, &key, &due)) == ERR_OK) {
+        REQUIRE(key.size == first.size && due.size == sizeof(uint64_t), ERR_CORRUPT);
+        put_u64(row, rows_get_be64(key.data + ID_SIZE));
+        put_u64(row + sizeof(uint64_t), rows_get_be64(due.data));
+        TRY(buf_append(out, bytes_of(row, sizeof row), limit));
+    }
+    return e == ERR_NOTFOUND ? ERR_OK : e;
+}
+
+static void list_schedules(struct request *r, uint64_t after)
+{
+    BUF_SCOPED rows = { 0 };
+    Ringkeep__Reply reply = RINGKEEP__REPLY__INIT;
+    if (request_require(r, read_schedules(r, after, &rows))) {
+        reply.has_schedules = true;
+        reply.schedules = wire_data(buf_bytes(&rows));
+        request_reply(r, &reply);
+    }
+}
+
 void op_watch(struct request *r)
 {
     const Ringkeep__Uses *m = r->message;
     if (cluster_version(r->a->cluster) < COMMAND_WITH_WATCHED) {
         request_reply_empty(r, ERR_OK, NULL);
+    } else if (m->has_schedules_after) {
+        list_schedules(r, m->schedules_after);
     } else if (m->has_schedule) {
         note_rotation(r, m);
     } else {

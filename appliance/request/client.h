@@ -38,6 +38,7 @@ struct client {
         uint64_t version;
     } no_trust, all_bound;
     struct session_table sessions;
+    uint64_t heard_ms;       /* when its last frame arrived, on the monotonic clock */
     uint64_t login_again_ms; /* a login before this boot clock time closely follows the last */
     uint64_t log_s;          /* the second to which log_lines applies */
     unsigned log_lines;

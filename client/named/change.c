@@ -175,8 +175,12 @@ static enum err repeat(struct named_change *x, named_step_cb attempt, struct nam
 {
     for (unsigned i = 0; i < LIMIT_NAMED_ATTEMPTS; i++) {
         enum err e = named_load(&x->store, x->name, RINGKEEP_LINEARIZABLE, k);
+        const uint64_t loaded = k->shown.revision;
         if (e == ERR_OK || e == ERR_NOTFOUND) {
             e = attempt(x, k);
+        }
+        if (e == ERR_OK && k->shown.revision != loaded) {
+            watch_rotation(&x->store, k);
         }
         if (e != ERR_CONFLICT) {
             return e;
@@ -201,6 +205,5 @@ enum err named_change_run(struct named_change *x,
     client_grant_end(&x->grant);
     inventory_drop(&x->selected);
     TRY(e);
-    (void)watch_rotation(&x->store, &k);
     return named_move_to_heap(&k, out);
 }

@@ -274,7 +274,7 @@ int ringkeep_named_rotate(struct ringkeep_client *c,
 struct schedule {
     struct record_store store;
     unsigned rotated;
-    bool unheard; /* so that an outage delays the pass only once */
+    struct record_names *due; /* the keys that are left for later, for watch_rotations */
     enum err error;
     char text[TEXT_SIZE];
 };
@@ -289,8 +289,8 @@ static bool rotate_if_due(void *arg, const struct ringkeep_record *record)
     if (e == ERR_OK && is_due(&k)) {
         e = named_change_run(&x, try_rotation, NULL);
     }
-    if (!r.rotated && !s->unheard) {
-        s->unheard = !watch_rotation(&s->store, &k);
+    if (!r.rotated && named_rotate_at(&k) != 0) {
+        (void)record_names_add(s->due, record->name, named_rotate_at(&k));
     }
     if (r.rotated) {
         s->rotated++;
@@ -307,8 +307,10 @@ int ringkeep_named_rotate_due(struct ringkeep_client *c,
                               const uint8_t keyring_id[16],
                               unsigned *rotated)
 {
-    struct schedule s = { .store = { c, keyring_id } };
+    RECORD_NAMES_SCOPED due = { .space = RECORD_SPACE_KEYS };
+    struct schedule s = { .store = { c, keyring_id }, .due = &due };
     const int error = ringkeep_named_list(c, keyring_id, 0, rotate_if_due, &s);
+    watch_rotations(&s.store, &due);
     if (rotated != NULL) {
         *rotated = s.rotated;
     }

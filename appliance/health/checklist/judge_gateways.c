@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The check of the gateways. A running gateway confirms its logins every second, so it always has a
- * connection to some member. */
+ * connection to some member. One that hangs keeps its connections, so silent ones do not count. */
 #include <stdio.h>
 #include <string.h>
 
@@ -13,6 +13,9 @@
 #include "proto/wire.h"
 
 #define GATEWAYS_WANTED 2u
+#define SILENT_MS                                                                                  \
+    45000u /* outlasts the 30 s between probes of a keyring that forbids refreshes                 \
+            */
 _Static_assert(CHECKLIST_GATEWAYS <= 64, "a set of gateways fits into uint64_t");
 
 bool gateway_is_name(const char *client)
@@ -35,6 +38,7 @@ bool gateways_include(const struct connected_gateways *list, const uint8_t id[DI
 struct listing {
     const struct watched_gateways *known;
     struct connected_gateways *list;
+    uint64_t now_ms;
 };
 
 static void note_connection(void *arg, const struct client *c)
@@ -47,7 +51,7 @@ static void note_connection(void *arg, const struct client *c)
         wanted = memcmp(g->id, c->spki_hash, DIGEST_SIZE) == 0 ||
                  memcmp(g->previous, c->spki_hash, DIGEST_SIZE) == 0;
     }
-    if (!wanted || gateways_include(list, c->spki_hash)) {
+    if (!wanted || l->now_ms - c->heard_ms >= SILENT_MS || gateways_include(list, c->spki_hash)) {
         return;
     }
     if (list->count == CHECKLIST_GATEWAYS) {
@@ -63,7 +67,7 @@ void gateways_list_connected(const struct checklist *c, struct connected_gateway
     *out = (struct connected_gateways){ .complete = true };
     if (a->clients != NULL) {
         client_listener_each(a->clients, note_connection,
-                             &(struct listing){ &c->watch.known, out });
+                             &(struct listing){ &c->watch.known, out, clock_mono_ms(a->clock) });
     }
 }
 
@@ -171,7 +175,7 @@ static void judge_keyring(const struct evidence *e,
     } else {
         verdict_problem(v,
                         "keyring %s lacks a second working gateway: %s is not connected to any "
-                        "member; if it is gone for good, add another",
+                        "member, or hangs; if it is gone for good, add another",
                         label, failed->name);
         verdict_fix(v, "systemctl restart ringkeep-gateway");
         CHECK_APPEND(v->fix_on, "%s", failed->name);

@@ -151,8 +151,8 @@ void checklist_put_next_watched(struct admin_request *r)
     }
     if (gone[0] != '\0') {
         admin_step(r, TODO("start-gateways", gone, RINGKEEP("client", "revoke", "NAME")),
-                   "start the gateways that are connected to no member: %s; if they are running, "
-                   "use 'ringkeep-gateway check' there; if one is retired, ",
+                   "start the gateways that are connected to no member or hang: %s; if they are "
+                   "running, use 'ringkeep-gateway check' there; if one is retired, ",
                    gone);
     }
     const struct overdue *o = &w->overdue;

@@ -1,12 +1,14 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# `status` reports a gateway that has gone and a rotation that is overdue, at every member, and nothing else of the kind.
+# `status` reports a gateway that has gone or hangs and a rotation that is overdue, at every member, and nothing else of the kind.
 # shellcheck source=tests/lib/clock_shift.sh
 . "$(dirname "$0")/../../lib/clock_shift.sh"
 # shellcheck source=tests/lib/e2e.sh
 . "$(dirname "$0")/../../lib/e2e.sh"
 # shellcheck source=tests/lib/gateway.sh
 . "$here/tests/lib/gateway.sh"
+# shellcheck source=tests/lib/combined.sh
+. "$here/tests/lib/combined.sh"
 clock_shift_begin && shifts=yes
 MEMBERS=2 t "two members are up" up
 cd "$DIR" || exit 1
@@ -37,10 +39,18 @@ t "it reports both gateways" wait_ok 60 "the finding" reports start-gateways "ea
 t "a gateway is retired" po client revoke west
 t "the other starts" gateway_start gateway
 t "that ends the finding" wait_ok 20 "its end" reports start-gateways ""
-gateway_stop gateway
+hung=$(gateway_pid gateway)
+t "a gateway hangs" kill -STOP "$hung"
+hang_is_reported() { # It takes a minute, during which the rotations are checked.
+    t "both members report the hung gateway" wait_ok 90 "the finding" reports start-gateways east
+    t "it still has a connection" eval 'ss -Htnp state established | grep -F "pid=$hung,"'
+    kill -CONT "$hung"
+    t "the finding ends when it continues" wait_ok 30 "its end" reports start-gateways ""
+}
 
 if [ -z "${shifts:-}" ]; then
     skip "overdue rotations" "the clock cannot be shifted here"
+    hang_is_reported
     e2e_finish
 fi
 schedules() {
@@ -64,4 +74,15 @@ t "the advised command rotates it" key rotate demo --if-due
 t "that ends the finding" wait_ok 20 "its end" reports rotate-keys ""
 clock_shift 22000
 t "rotated keys are watched again" wait_ok 20 "the finding" overdue 2
+t "the advised command rotates them" retry_ok 20 "a login after the clock's step" key rotate demo --if-due
+t "the members have metrics" eval 'monitor m1 && monitor m2'
+count() { sleep 2 && echo $(($(metric m1 'requests_total.kind="uses"') + $(metric m2 'requests_total.kind="uses"'))); } # The page is cached.
+pass_costs() { local before; before=$(count) && key rotate demo --if-due && is $(($(count) - before)) "$1"; }
+t "a pass with nothing to do only lists the known schedules" pass_costs 2
+t "a scheduled key is undeleted" key undelete demo deleted
+t "the next pass rotates it, and reports only that key" pass_costs 3
+t "a key that is not due is undeleted" eval 'key destroy demo deleted && key undelete demo deleted'
+t "the next pass reports only that key" pass_costs 3
+t "the pass after it reports none" pass_costs 2
+hang_is_reported
 e2e_finish
