@@ -20,7 +20,7 @@ struct asked {
 };
 struct survey {
     Ringkeep__PurgeReport report;
-    Ringkeep__BackupHolder *holders[LIMIT_MEMBERS + 1], namesake;
+    Ringkeep__BackupHolder *holders[LIMIT_MEMBERS];
     struct asked member[LIMIT_MEMBERS];
     unsigned waiting;
 };
@@ -116,12 +116,7 @@ void find_purged(struct request *r)
     span.index = row->index;
     s->report.holders = s->holders;
     s->report.n_holders = count;
-    if (reused) {
-        ringkeep__backup_holder__init(&s->namesake);
-        s->namesake.member = wire_text("(all)");
-        s->namesake.unknown = wire_text("has had a later key of this name, which was not purged");
-        s->holders[s->report.n_holders++] = &s->namesake;
-    }
+    s->report.has_later_key = s->report.later_key = reused;
     s->waiting = count + 1; /* so that no answer ends the request during the loop */
     for (unsigned i = 0; i < count; i++) {
         s->member[i].r = r;

@@ -62,11 +62,12 @@ enum err ha_blame(const struct ha_member *m, enum err e, const char *remark)
     (void)snprintf(prefix, sizeof prefix, "group member %s: ", m->name);
     if (strncmp(text, prefix, strlen(prefix)) == 0) { /* an inner step has named it already */
         client_text_set("%s%s", text, remark);
-        return e;
+    } else {
+        client_text_set("%s%s%s%s%s", prefix, states_cause ? "" : err_text(e),
+                        states_cause || text[0] == '\0' ? "" : "; ", text, remark);
     }
-    client_text_set("%s%s%s%s%s", prefix, states_cause ? "" : err_text(e),
-                    states_cause || text[0] == '\0' ? "" : "; ", text, remark);
-    return e;
+    /* The keyring itself is absent, which callers must not take for a missing object. */
+    return e == ERR_NOTFOUND && m->error == ERR_NOTFOUND ? ERR_UNREACHABLE : e;
 }
 
 void ha_members_differ(const struct ha_group *g, const char *cause)

@@ -13,12 +13,6 @@ void ha_undeletion_drop(struct ha_undeletion *x)
     }
 }
 
-/* ERR_NOTFOUND must mean that no member has the deleted key, and not that one is missing. */
-static enum err as_outage(enum err e)
-{
-    return e == ERR_NOTFOUND ? ERR_UNREACHABLE : e;
-}
-
 static enum err result_at(const struct ha_undeletion *x, unsigned i, enum err e)
 {
     if (x->group == NULL) {
@@ -52,14 +46,10 @@ static enum err plan_each(struct ha_undeletion *x,
             const struct ha_member *m = &x->group->member[i];
             u->store = (struct record_store){ m->client, m->id };
             if (m->error != ERR_OK) {
-                return as_outage(
-                    ha_blame(m, (enum err)m->error, "; deleted keys need every member"));
+                return ha_blame(m, (enum err)m->error, "; deleted keys need every member");
             }
         }
-        const enum err e = result_at(x, i, undeletion_plan(u, name));
-        REQUIRE(x->group == NULL || x->group->member[i].error == ERR_OK || e == ERR_OK,
-                as_outage(e));
-        TRY(e);
+        TRY(result_at(x, i, undeletion_plan(u, name)));
         if (u->head != NULL && x->first == NULL) {
             x->first = u;
         } else if (u->head != NULL && !is_same_key(x->first, u)) {

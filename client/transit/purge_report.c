@@ -14,9 +14,9 @@
 
 struct tally {
     const uint8_t *id;
-    json_t *members;
+    json_t *members, *not_purged_in;
     uint64_t purged_s, until_s, backups;
-    bool unknown, kept;
+    bool unknown, kept, later_key;
 };
 
 static json_t *time_or_null(uint64_t unix_s)
@@ -56,11 +56,12 @@ static enum err add_holder(struct tally *t, const char *keyring, const Ringkeep_
 static enum err take_report(struct tally *t, const char *keyring, const Ringkeep__PurgeReport *p)
 {
     if (p == NULL) { /* another keyring of a group may have purged the key */
-        Ringkeep__BackupHolder all = RINGKEEP__BACKUP_HOLDER__INIT;
-        all.member = wire_text("(all)");
-        all.unknown = wire_text("remembers no purge of this key");
-        return add_holder(t, keyring, &all);
+        REQUIRE(keyring == NULL ||
+                    json_array_append_new(t->not_purged_in, json_string(keyring)) == 0,
+                ERR_NOMEM);
+        return ERR_OK;
     }
+    t->later_key = t->later_key || p->later_key;
     t->purged_s = MAX(t->purged_s, p->purged_s);
     for (size_t i = 0; i < p->n_holders; i++) {
         TRY(add_holder(t, keyring, p->holders[i]));
@@ -85,6 +86,16 @@ static enum err ask(void *arg, const struct keyring_visit *k)
 static json_t *summarize(const struct tally *t, const json_t *until)
 {
     const unsigned long long count = t->backups;
+    if (t->later_key) {
+        return json_sprintf("backups that may still hold the key: at least %llu; a later key of "
+                            "this name was not purged, and its backups are not counted",
+                            count);
+    }
+    if (json_array_size(t->not_purged_in) > 0) {
+        return json_sprintf("backups that may still hold the key: at least %llu; %s remembers no "
+                            "purge of it, so its backups are not counted",
+                            count, json_string_value(json_array_get(t->not_purged_in, 0)));
+    }
     if (t->unknown) {
         return json_sprintf("backups that may still hold the key: at least %llu; the reasons "
                             "why it may be more are given for each member",
@@ -102,13 +113,16 @@ static json_t *summarize(const struct tally *t, const json_t *until)
 enum err purge_report_read(const struct record_store *s, const uint8_t id[ID_SIZE], json_t **out)
 {
     json_auto_t *members = json_array();
-    struct tally t = { .id = id, .members = members };
+    json_auto_t *not_purged_in = json_array();
+    struct tally t = { .id = id, .members = members, .not_purged_in = not_purged_in };
     TRY(client_each_keyring(s->client, s->keyring_id, KEYRINGS_PROBED, ask, &t));
     REQUIRE(t.purged_s != 0, ERR_NOTFOUND);
+    t.unknown = t.unknown || t.later_key || json_array_size(not_purged_in) > 0;
     json_auto_t *until = time_or_null(t.unknown || t.kept ? 0 : t.until_s);
-    *out = json_pack("{sosbsOsOso}", "purged", time_or_null(t.purged_s), "in_backups",
-                     t.unknown || t.backups > 0, "retained_until", until, "members", members,
-                     "summary", summarize(&t, until));
+    *out = json_pack("{sosbsOsbsOsOso}", "purged", time_or_null(t.purged_s), "in_backups",
+                     t.unknown || t.backups > 0, "retained_until", until, "later_key", t.later_key,
+                     "not_purged_in", not_purged_in, "members", members, "summary",
+                     summarize(&t, until));
     REQUIRE(*out != NULL, ERR_NOMEM);
     return ERR_OK;
 }

@@ -59,8 +59,9 @@ life() { # do not call inside t
     t "$ring: the purge can be asked about again" eval 'gives 200 PUT keys/a/purge && says .data.purged'
     t "$ring: a later key of that name is not taken for purged" eval 'gives 200 PUT keys/a "{}" && gives 400 PUT keys/a/purge &&
         refused_text 0 "a later key of this name" as_user key deleted "$ring" a'
-    t "$ring: nor is it once it is deleted" eval 'delete a && as_user --json key deleted "$ring" a | jq -e .purge.in_backups'
-    t "$ring: its own purge completes the erasure" eval 'gives 200 PUT keys/a/purge && says ".data.in_backups == false"'
+    t "$ring: nor is it once it is deleted" eval 'delete a && as_user --json key deleted "$ring" a |
+        jq -e ".purge | .in_backups and .later_key and all(.members[]; .unknown == null)"'
+    t "$ring: its own purge completes the erasure" eval 'gives 200 PUT keys/a/purge && says ".data | .in_backups == false and .later_key == false"'
 }
 ring=demo rings=demo
 life
@@ -93,9 +94,17 @@ t "the gateways switch to the group" mount_group
 ring=both rings="one two"
 life
 t "the group is in step" as_user hagroup list both --check
+purge_in_one() {
+    as_user key create one lone --type aes:256 && as_user key config one lone --deletion allow && as_user key destroy one lone &&
+        as_user key purge one lone --confirm lone
+}
+t "only one keyring purges a key" purge_in_one
+t "the group's report names the other" eval 'as_user --json key deleted both lone |
+    jq -e ".purge | .in_backups and (.not_purged_in | length == 1 and (.[0] | startswith(\"two\")))"'
 t "the group deletes a key" eval 'gives 200 PUT keys/x "{}" && delete x'
 t "one of its keyrings is taken from the gateways" admin m1 keyring unassign two demo-client --po-pin-file "$(pin po)"
 t "a purge then fails" gives 503 PUT keys/x/purge
+t "so does an undeletion, which does not take the key for missing" gives 503 PUT keys/x/undelete
 t "the keyring returns" admin m1 keyring assign two demo-client --po-pin-file "$(pin po)"
 t "the purge then succeeds" wait_ok 30 "the gateway's login" gives 200 PUT keys/x/purge
 t "neither keyring has the key" is "$(as_user --json key deleted both | jq -c .rows)" "[]"
