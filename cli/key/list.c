@@ -15,7 +15,7 @@
 
 /* Where the brief table shows a value. A note is a line below the key's row. */
 enum position { COLUMN, IF_NOT_KEY, NOTE, VERBOSE };
-enum format { PLAIN, LABEL, VERSIONS, DATE, MINUTE, USE, GUARDS };
+enum format { PLAIN, LABEL, TYPE, VERSIONS, DATE, MINUTE, USE, GUARDS };
 static const struct column {
     const char *title, *field;
     enum format format;
@@ -24,7 +24,7 @@ static const struct column {
 } columns[] = {
     { "LABEL", "label", LABEL, COLUMN, false },
     { "CLASS", "class", PLAIN, IF_NOT_KEY, false },
-    { "TYPE", "type_title", PLAIN, COLUMN, false },
+    { "TYPE", "type", TYPE, COLUMN, false },
     { "BITS", "bits", PLAIN, VERBOSE, false },
     { "VERSIONS", "latest_version", VERSIONS, COLUMN, false },
     { "CREATED", "created", DATE, VERBOSE, false },
@@ -172,6 +172,9 @@ static size_t fill_cells(struct brief *b, const json_t *row)
     size_t count = 0;
     for (size_t c = 0; c < COLUMNS; c++) {
         format_cell(&columns[c], row, b->text[c]);
+        if (columns[c].format == TYPE) {
+            (void)snprintf(b->text[c], CELL, "%s", format_field(row, "type_title"));
+        }
         if (b->shown[c]) {
             const char *text = b->text[c][0] == '\0' ? "-" : b->text[c];
             b->cells[count++] = row == NULL ? columns[c].title : text;

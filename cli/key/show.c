@@ -233,6 +233,7 @@ static void print_text_of(struct cli *s, const void *arg)
     if (output_is_brief(s)) {
         key_show_brief(s, all);
     } else {
+        (void)json_object_del(all, "type_title"); /* it repeats other fields */
         key_show_fields(s, all);
     }
 }
