@@ -44,7 +44,7 @@ install-client: client
 	install -d $(DESTDIR)$(DOCS)/examples
 	sed 's|@PREFIX@|$(PREFIX)|; s|@LIBDIR@|$(LIBDIR)|; s|@MODULES@|$(P11_MODULES)|; s|@VERSION@|$(shell cat VERSION)|' deploy/package/ringkeep.pc.in >$(DESTDIR)$(LIBDIR)/pkgconfig/ringkeep.pc
 	sed 's|@MODULES@|$(P11_MODULES)|' deploy/package/ringkeep.module.in >$(DESTDIR)$(P11_CONFIGS)/ringkeep.module
-	install -m 644 examples/*.c examples/*.h deploy/package/client.conf.example $(DESTDIR)$(DOCS)/examples
+	install -m 644 examples/*.c examples/*.h examples/cluster.conf examples/ringkeep-sync.* deploy/package/client.conf.example $(DESTDIR)$(DOCS)/examples
 	install -d $(DESTDIR)$(PREFIX)/share/man/man1 $(DESTDIR)$(PREFIX)/share/bash-completion/completions
 	$(LINKED)/ringkeep manual >$(DESTDIR)$(PREFIX)/share/man/man1/ringkeep.1
 	$(LINKED)/ringkeep manual bash >$(DESTDIR)$(PREFIX)/share/bash-completion/completions/ringkeep
@@ -105,7 +105,7 @@ install-snmp:
 install-export:
 	install -D -m 755 -t $(DESTDIR)$(PREFIX)/bin export/ringkeep-export
 	install -D -m 644 -t $(DESTDIR)$(PREFIX)/share/ringkeep-export/ringkeep_export export/ringkeep_export/*.py
-	install -m 644 VERSION $(DESTDIR)$(PREFIX)/share/ringkeep-export
+	install -m 644 VERSION examples/openbao_import.sh $(DESTDIR)$(PREFIX)/share/ringkeep-export
 	install -D -m 644 -t $(DESTDIR)$(PREFIX)/share/man/man1 deploy/package/ringkeep-export.1
 	install -m 755 examples/pkcs11_import.py examples/decrypt_exported.py $(DESTDIR)$(PREFIX)/share/ringkeep-export
 	install -d $(DESTDIR)$(DOCS)-export

@@ -72,9 +72,9 @@ marked() { jq -c --arg name "$1" '[.objects[] | select(.name == $name and .conte
 # Needs the files that the page names. Do not call it inside t.
 check_transit_recipe() {
     local name
-    eval "$(page 'to_openbao() {')"
+    eval "$(page '. /usr/share/ringkeep-export/openbao_import.sh' | head -n 1)"
     t "the page's commands wrap the keys for a transit engine" follows 'bao read -field=public_key'
-    t "the page's function imports a rotated key" follows 'to_openbao for-openbao orders orders'
+    t "the page's commands import a rotated key" follows '. /usr/share/ringkeep-export/openbao_import.sh'
     t "the imported key decrypts a ciphertext of every version" decrypts orders orders
     t "the function refuses to import a key twice" refused_text 0 refused eval 'to_openbao for-openbao orders orders || echo refused'
     t "the function refuses an export of only one version" refused_text 5 'may lack versions' moves_one_version
@@ -84,8 +84,7 @@ check_transit_recipe() {
     t "the export says how to decrypt their data" refused_text 0 'context: 3; .* as associated_data' wrap_web noted --key customers
     t "a context decrypts as associated data" moved customers decrypts customers customers "associated_data=$CONTEXT"
     t "the page's command does that" page_decrypts
-    eval "$(page 'both() {')"
-    t "the page's function combines it with associated data" moved rows decrypts rows rows "associated_data=$(both "$CONTEXT" "$TEXT")"
+    t "the example's function combines it with associated data" moved rows decrypts rows rows "associated_data=$(both "$CONTEXT" "$TEXT")"
     t "a key that was bound later needs it only from that version on" moved later later_decrypts
     t "a trimmed key keeps its version numbers" moved trimmed decrypts trimmed trimmed
     t "the place of a trimmed version is not usable" is "$(bao read -field=min_decryption_version transit/keys/trimmed)" 2

@@ -13,7 +13,7 @@ from pathlib import Path
 ROOT = Path(__file__).resolve().parents[2]
 PAGE, TABLE = "docs/operations/production-checklist.md", "appliance/health/checklist/checks.def"
 BLOCK = re.compile(r"(?<=<!-- generated: checks -->\n).*?(?=<!-- end -->)", re.S)
-ROW = re.compile(r'^CHECK\(\w+, "(.*?)", (\w+), \w+, \w+,\s+"(.*?)",\s+".*?",\s+"(.*?)",\s+".*?"\)$', re.M)
+ROW = re.compile(r'^CHECK\(\w+, "(.*?)", (\w+), \w+, \w+,\s+"(.*?)",\s+".*?",\s+".*?",\s+".*?"\)$', re.M)
 WATCHED = {"ESSENTIAL": "", "ADVISED": "", "COMPARED": "differs", "REMEMBERED": "differs, lapses"}
 
 
@@ -28,8 +28,8 @@ def main():
     rows = ROW.findall(source)
     if len(rows) != source.count("\nCHECK("):
         return f"{TABLE} has a row without the columns that its head names"
-    table = "|Check|It passes if|Usual fix|Watched|\n|---|---|---|---|\n" + "".join(
-        f"|`{name}`|{requirement}|`{fix}`|{WATCHED[kind]}|\n" for name, kind, requirement, fix in rows)
+    table = "|Check|It passes if|Watched|\n|---|---|---|\n" + "".join(
+        f"|`{name}`|{requirement}|{WATCHED[kind]}|\n" for name, kind, requirement in rows)
     current = (ROOT / PAGE).read_text()
     expected, blocks = BLOCK.subn(lambda _: table, current)
     if blocks != 1:

@@ -191,7 +191,7 @@ def check_layout(site):
     check("it begins with the short path, and shows only that", shown == sections[:1] == ["The short path"], shown)
     for name, width, scheme in (("wide", 1500, "light"), ("phone", 390, "dark")):
         site.screen(width=width, scheme=scheme)
-        for page in ("operations/install", "concepts/promises", "operations/console-views"):
+        for page in ("operations/install", "concepts/promises", "operations/console"):
             site.open(f"{page}.html")
             site.shot(f"{name}-{Path(page).name}")
             seen = site.value("document.documentElement.scrollWidth")

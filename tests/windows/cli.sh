@@ -31,7 +31,7 @@ lines_of shop --key tls --windows "$there\\" --program java >printed
 t "the directory is quoted for PowerShell" grep -Fx "\$dir = ('C:\\Zo' + [char]0xEB + '''s ' + [char]0x9375 + ' \$shop')" printed
 t "the lines are ASCII" iconv -f ASCII printed
 copying() { sed -n '/^\$from/,/^}/p' "$1"; }
-t "the manual has the block that copies the files" is "$(copying printed)" "$(copying "$here/docs/operations/windows.md" | grep . || echo none)"
+t "the lines copy the files as the example does" is "$(copying printed)" "$(copying "$here/examples/windows_directory.ps1" | grep . || echo none)"
 quote=$'\xe2\x80\x99'
 t "a typographic quote and a surrogate pair are codes too" grep -Fx "\$dir = ('D:\\a' + [char]0x2019 + [char]0xD83D + [char]0xDD11)" \
     <(lines_of shop --windows "D:/a$quote🔑")

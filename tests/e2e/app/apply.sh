@@ -28,6 +28,13 @@ a directory that cannot be created|s,^directory.*,directory = a/b,|create the di
 EOF
 t "an unreachable member names the next step" refused_text 3 'm2 does not answer; start it' \
     edited 's/^wait.*/wait = 1/; s/^\[member m1/[member m2]\nsocket = none\n&/'
+example() { # the packaged example, with sockets at which no member listens
+    mkdir "$DIR/example" && install -m 600 "$(pin demo)" "$DIR/example/web.pin" &&
+        (umask 077 && printf '%s = password-of-the-example\n' so po co domain >"$DIR/example/prod.secrets") &&
+        sed 's/^via = .*@\(m.\).*/socket = \1.sock/; s/^# wait = .*/wait = 1/' "$here/examples/cluster.conf" >"$DIR/example/cluster.conf" &&
+        apply_file example/cluster.conf --dry-run
+}
+t "the example has no mistake" refused_text 3 'm1 does not answer' example
 all='init,cluster create,client register,keyring create,keyring assign,keyring password'
 t "a dry run lists the steps" runs "$all" apply --dry-run
 untouched() { member_is m1 uninitialised && [ ! -e "$DIR/client" ]; }

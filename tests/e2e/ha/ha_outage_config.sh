@@ -58,14 +58,13 @@ as_app() { "$BUILD/ringkeep" --config client/app.conf "$@"; }
 t "client doctor tells the CU's client to use a timer" refused_text 0 'logs in as the CU, which cannot synchronize' as_app client doctor
 t "hagroup list tells the CU's client to use a timer" refused_text 0 'logs in as the CU, so it never synchronizes both' as_app hagroup list
 
-unit() { sed -n "/^# .*ringkeep-sync.$1\$/,/^\`\`\`/{/^\`\`\`/d;p}" "$here/docs/operations/ha-groups.md"; }
 timer_command() {
     local command
     cp "$(pin demo)" client/krco.pin &&
-        read -ra command < <(unit service | sed -n "s|^ExecStart=/usr/bin/|$BUILD/|p" |
+        read -ra command < <(sed -n "s|^ExecStart=/usr/bin/|$BUILD/|p" "$here/examples/ringkeep-sync.service" |
             sed "s|/etc/ringkeep-sync/ringkeep.conf|client/app.conf|; s|/etc/ringkeep-sync/|client/|; s/web-ha/both/") && "${command[@]}"
 }
-t "the manual's timer synchronizes, and tells of the two changes" refused_text 0 "'orders' was configured apart" timer_command
+t "the example's timer synchronizes, and tells of the two changes" refused_text 0 "'orders' was configured apart" timer_command
 t "the keyrings agree" as_user hagroup list both --check
 t "client doctor finds no keyring behind" prints_no behind as_user client doctor both
 t "west refuses the disabled key" disabled signs_in west leaked

@@ -18,7 +18,7 @@ is_there() {
         bin/ringkeep-gateway lib/systemd/system/ringkeep-gateway.service \
         lib/libringkeep.so "$modules/libringkeep-pkcs11.so" include/ringkeep.h lib/pkgconfig/ringkeep.pc \
         share/bash-completion/completions/ringkeep share/zsh/vendor-completions/_ringkeep share/fish/vendor_completions.d/ringkeep.fish \
-        share/p11-kit/modules/ringkeep.module share/doc/ringkeep/examples/client.conf.example; do
+        share/p11-kit/modules/ringkeep.module share/doc/ringkeep/examples/{client.conf.example,cluster.conf,ringkeep-sync.{service,timer}}; do
         [ -e "$root/usr/$f" ] || { echo "no $f"; return 1; }
     done
     [ "$(find "$root" -mindepth 1 -maxdepth 1)" = "$root/usr" ] # nothing is installed outside the prefix
