@@ -1,7 +1,21 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Signs and verifies login key statements (L) and identity lists (I), applies the client's rules
  * for accepting them, and seals and opens the login reply. Pure functions on top of base/crypt;
- * thread-safe. */
+ * thread-safe.
+ *
+ * Format 8 of docs/internals/formats.md, whose section 3 defines L and I. A client encrypts
+ * imported keys only to its pinned LK. For a login, it also accepts an LK with a higher
+ * lk_version if both of these hold:
+ *
+ * - L is signed by a pinned member whose ID is unchanged in the list I. Two such members must
+ *   sign if three or more are pinned.
+ * - L's time is at most 48 hours old or 300 s ahead.
+ *
+ * Where lk_version is a time, clients accept even a future time, because a core cannot lower a
+ * version that a wrong clock produced. Limiting lk_version would not help: an attacker could
+ * instead block updates by signing an I with a huge list version.
+ *
+ * A changed I needs as many signatures as a new LK, and its list version must not decrease. */
 #include <assert.h>
 #include <string.h>
 

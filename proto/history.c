@@ -1,5 +1,22 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Extends and verifies the membership history. */
+/* Extends and verifies the membership history.
+ *
+ * Members replicate their signatures of each identity list I in the history. It holds 16 KiB, or
+ * 40 lists of three members, and backups include it. This is format 8, in the notation of
+ * docs/internals/formats.md:
+ *
+ *   history             oldest first:
+ *                       {u32 size of I, u8 n (up to 8), I, n times {member_id 16, signature 64}}
+ *   peer key signature  Ed25519(ID, "ringkeep/1/peer-key"||cluster_id||member_id||
+ *                       SHA-256 of the peer TLS SPKI)
+ *   trust fingerprint   SHA-256("ringkeep/1/trust"||SHA-256(CA certificate)||
+ *                       first 40 bytes of L||I)
+ *
+ * A client that has missed changes reads the history in order. It accepts each list that enough
+ * members of the previous list have signed. After a login, the client pins the last list. To
+ * accept a new LK as well, the client needs two signatures on every list, unless its pinned list
+ * requires only one signature. If only one of three members survives, a client cannot tell the
+ * survivor from a stolen member, so an operator must run `client trust`. */
 #include "proto/history.h"
 
 #include "base/codec.h"

@@ -1,5 +1,15 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Authenticates a core's offer of suite 2. */
+/* Authenticates a core's offer of suite 2.
+ *
+ * In the notation of docs/internals/formats.md, with the core's ML-KEM key ek:
+ *
+ *   offer  u8 level (0 suite 1, 1 suite 2, 2 required), ek 1184, proof 64
+ *   text   "ringkeep/2/offer"||SHA-256(level||ek)
+ *   proof  for administrators: Ed25519(ID, text)
+ *          for clients, which may not know this core:
+ *          HK(X25519(LK, probe), probe||LKpub, "suite-offer", text, 32), 32 zeros
+ *
+ * The probe is an ephemeral X25519 key in the client's challenge request. */
 #include "proto/suite.h"
 
 #include <string.h>

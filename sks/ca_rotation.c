@@ -1,5 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Decodes a CA rotation, derives its keys, and tracks which secrets are older than it. */
+/* Decodes a CA rotation, derives its keys, and tracks which secrets are older than it.
+ *
+ * struct ca_rotation is section 10 of the cluster's annex, with the phase 0 (ended), 1 (overlap)
+ * or 2 (for cause). It names each CA by the SHA-256 of its SPKI, and an unused hash is zero.
+ * struct ca_exposure is section 10 of a keyring's annex. In the notation of
+ * docs/internals/formats.md:
+ *
+ *   next TK  HK(TK, salt, "next-ticket-key", cluster_id, 32)
+ *   next LK  HK(LK, salt, "next-login-key", cluster_id, 32), with the next version */
 #include "sks/ca_rotation.h"
 
 #include <string.h>

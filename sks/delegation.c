@@ -1,5 +1,18 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Seals and opens delegation tokens. Pure functions on top of base/crypt; thread-safe. */
+/* Seals and opens delegation tokens. Pure functions on top of base/crypt; thread-safe.
+ *
+ * A token's text is "rkl_" and the Base64 of 168 bytes, in the notation of
+ * docs/internals/formats.md:
+ *
+ *   0 H(24)   8 tk_id 16   24 cluster_id 16   40 nonce 24   64 XA(TK, nonce, these 64) of:
+ *     0 u8 role (3 PO, 4 CO), 7 zero   8 u64 issued   16 u64 expires   24 account 32
+ *    56 salt of the officer's row 32
+ *
+ * The core checks account, time and salt. Changing the officer's password changes the salt, and
+ * so revokes the token. `account` is SHA-256("ringkeep/1/holder" || instance id || name) with
+ * the first byte's top bit set. For root, and for accounts that predate cluster version 5,
+ * `account` is the zero-padded name. An envelope that sets a password under the token carries
+ * the token's SHA-256 as ts. */
 #include "sks/delegation.h"
 
 #include <string.h>

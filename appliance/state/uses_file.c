@@ -1,5 +1,18 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Writes and reads the file of unreported key uses (docs/internals/key-usage.md). */
+/* Writes and reads the file of unreported key uses (docs/internals/key-usage.md).
+ *
+ * Integers are little-endian.
+ *
+ *   Bytes            Content
+ *   8                `RKuses`, 0, and the format 1
+ *   8                the time since which the member has lost no use, or 0 if the cluster knows
+ *                    of all its losses
+ *   80 for each use  keyring id, object id, the client's key hash, the handle with its kind (u64)
+ *                    and the time (u64)
+ *   8                the checksum of base/checksum.h
+ *
+ * A key has a use for each of its last clients, oldest first. A hash of zeros stands for those
+ * that have lost their place. */
 #include "appliance/state/uses_file.h"
 
 #include <fcntl.h>

@@ -1,5 +1,14 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Encodes, loads and saves the identity file (docs/internals/formats.md). */
+/* Encodes, loads and saves the identity file.
+ *
+ * store/identity and raft/identity both record who the member and its peers are. The copy with
+ * the higher sequence number wins.
+ *
+ * Each holds "RKIDENT1", u64 sequence, u64 store index, u32 highest store format, cluster id,
+ * recovery epoch, member id, data uuid, u64 Raft id, key hash, u64 membership version, u32
+ * count, members, SHA-256 of all that. Each member's entry holds its id, key hash, data uuid,
+ * u64 Raft id, u8 has uuid, u8 non-voting, and its name and three addresses, each after a u32
+ * length. Integers are little-endian. */
 #include "cluster/link/identity.h"
 
 #include <errno.h>

@@ -1,5 +1,17 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Encodes PED files, and encrypts a holder's private key. */
+/* Encodes PED files, and encrypts a holder's private key.
+ *
+ * struct ped_key_file gives the layout. Its box is AES-256-GCM of the private key, with all
+ * later fields as the associated data, and with the start of the salt as the IV. The field
+ * `protection` selects the key:
+ *
+ * 1. With a passphrase, the key is its scrypt hash (logN 17).
+ * 2. With a PKCS#11 token, the locator holds the key, encrypted with RSA-OAEP.
+ * 3. With FIDO2, the locator is a credential id, and the key is that credential's hmac-secret of
+ *    the salt.
+ *
+ * A file is text. After a title line come its content and 4 bytes of the content's SHA-256, both
+ * in hex. */
 #include "proto/ped/key_file.h"
 
 #include <string.h>

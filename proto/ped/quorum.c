@@ -1,5 +1,21 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Encodes, encrypts and verifies quorums, requests, answers and credentials. */
+/* Encodes, encrypts and verifies quorums, requests, answers and credentials.
+ *
+ * The structs of quorum.h give the layouts, and docs/internals/formats.md the notation.
+ * box(a, B, label, context) is GCM of one share under
+ * HK(X25519(a, B), SHA-256(context), label, "", 32). Holders are numbered x, from 1, and a
+ * request's body is all that follows its signature.
+ *
+ *   holder's check  HK(share, dealer key, "ped-check", u8 x, 16)
+ *   holder's box    box(dealer, key, "ped-share", u8 x || quorum without boxes)
+ *   plan            a zero key means that the holder keeps the current key
+ *   credential      "rkped-", then in hex a secret 16, and zeros or the first 16 bytes of the
+ *                   SHA-256 of a plan or quorum
+ *   request         Ed25519(ID, "ringkeep/1/ped-request" 00 || SHA-256(body)), body
+ *   request id      12 bytes of SHA-256("rkped-" || secret), 4 of the subject
+ *   answer's box    box(holder, answer key, "ped-answer", body)
+ *
+ * docs/internals/ped.md defines the subject. */
 #include "proto/ped/quorum.h"
 
 #include <string.h>

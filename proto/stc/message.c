@@ -1,5 +1,26 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Seals and opens the requests, replies and attributes of a Secure Trusted Channel. */
+/* Seals and opens the requests, replies and attributes of a Secure Trusted Channel.
+ *
+ * All messages use AES-256-GCM, and end with the GCM tag. Integers are little-endian.
+ *
+ *   Request     cleartext   the head: u16 operation, u16 slot, u32 sequence
+ *               nonce       the head, 4 zero bytes
+ *               plaintext   u64 mechanism, u64 number, request id 16, u8 shown, u8 objects,
+ *                           sections
+ *   Reply       cleartext   nonce 12
+ *               associated  the request's head
+ *               plaintext   u32 error, u64 number, sections
+ *   Attributes  cleartext   nonce 12
+ *               associated  object id
+ *               plaintext   u64 generation, u8 private, attributes
+ *
+ * An Attributes message is encrypted with the reply key. Each worker counts its nonces up from a
+ * random value that it replaces every second.
+ *
+ * Sections are encoded as eight u32 kind << 24 | size, followed by their contents. A reply's
+ * section is STC_HASH if the daemon must store it, and otherwise STC_VALUE. The request's bit
+ * mask `shown` selects the former. `objects` counts the sealed objects in the reply, each of
+ * which gets its own Attributes message. */
 #include "proto/stc/message.h"
 
 #include <string.h>

@@ -1,6 +1,25 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Seals, opens, checks and refreshes login tickets. Pure functions on top of base/crypt;
- * thread-safe. */
+ * thread-safe.
+ *
+ * Format 4, in the notation of docs/internals/formats.md. A ticket is a 264-byte proof of login
+ * that any member's core can open:
+ *
+ *   0 H(17)   8 tk_id 16   24 keyring_id 16   40 nonce 24   64 XA(TK, nonce, these 64) of:
+ *     0 u8 role (5 to 8)   1 u8 flags (2: no KK, 8: STC), 4 zero   6 u16 rotation   8 u64 epoch
+ *    16 u64 issued   24 u64 expires   32 u64 last hour (currently zero)   40 family 16
+ *    56 SPKI hash of the client 32   88 kk_id 16   104 KK 32   136 ts 32   168 16 zero
+ *
+ * A core compares the SPKI hash with the client key that the daemon reports. The core cannot
+ * verify that report, so a compromised daemon can use any ticket that it receives. For a valid
+ * ticket (ticket_reason), the core returns a random 64-bit handle; beyond 65,536 handles it
+ * evicts the oldest idle one. A worker caches a handle's keys for only one second, since it
+ * cannot rely on the daemon to revoke them. This also limits what a compromised worker finds.
+ *
+ * After six hours, a client renews its ticket, which needs no password. The new ticket keeps the
+ * family, an id to which session keys are bound. Where `relogin` is allowed, the family is
+ * HK(KK, ts, "family", keyring, client, epoch, role, flags), so a client that logs in again with
+ * the same ts keeps its session keys. Otherwise the family is random. */
 #include "sks/membership/ticket.h"
 
 #include <string.h>

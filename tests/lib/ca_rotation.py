@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-"""An independent implementation of docs/internals/ca-rotation.md. Prints tests/vectors/ca_rotation.inc."""
+"""An independent implementation of the formats in sks/ca_rotation.c. Prints tests/vectors/ca_rotation.inc."""
 import struct
 import sys
 

@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-"""A second implementation of docs/internals/ped.md. Prints tests/vectors/ped.inc."""
+"""A second implementation of the formats in proto/ped/. Prints tests/vectors/ped.inc."""
 import textwrap
 from hashlib import sha256
 

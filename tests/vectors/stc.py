@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-"""A second implementation of docs/internals/stc.md. Prints tests/vectors/stc.inc."""
+"""A second implementation of docs/internals/stc.md and proto/stc/message.c. Prints tests/vectors/stc.inc."""
 import struct
 import textwrap
 from hashlib import sha256

@@ -1,6 +1,18 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Derives the auditor key from the Auditor's password and stores it. The key authenticates
- * cluster-wide audit class settings. */
+ * cluster-wide audit class settings.
+ *
+ * With it, a core recognizes the settings that were issued under the same password. The Raft
+ * command AuditClasses replicates the setting of proto/audit/classes.h, in the notation of
+ * docs/internals/formats.md:
+ *
+ *   auditor key = first 32 bytes of scrypt(password, 32 zeros || cluster_id || 02)
+ *   auditor tag = HK(CUK, auditor key, "audit-classes-auditor", the 28 bytes before it, 32)
+ *   cluster tag = HK(CUK, cluster_id, "audit-classes", the 60 bytes before it, 32)
+ *
+ * A core ignores a setting whose generation has not increased, and refuses one with a wrong
+ * cluster tag. When it first sees cluster version 11, it adds the class `first` if it has the
+ * initial classes and generation 0. Bit 31 of the stored classes marks that step. */
 #include "hsm-sim/core/login/auditor_key.h"
 
 #include <string.h>

@@ -1,5 +1,19 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Recognizes wrong HSM SO passwords that were refused before, so that they start no delay. */
+/* Recognizes wrong HSM SO passwords that were refused before, so that they start no delay.
+ *
+ * A repeated wrong password is recognized by a tag of its normalized text, in the notation of
+ * docs/internals/formats.md:
+ *
+ *   HSM SO  HK(dk, "", "role-refused", core_id, 16)
+ *           It is in the core's state, in the form of an expired invite.
+ *   a key   62 bits of HK(data, salt||verifier, "pka-refused", "", 8), lowest bit set
+ *           It is in the key's row, but not in backups.
+ *
+ * An attempt that would delay the HSM SO is derived first, and counted on disk only if its tag
+ * is new. It is compared after that, so a crash gains no guess. Release 1.0.0 erases a core that
+ * has stored three failures, so a delaying count is stored as 2 with a deadline, and is read
+ * back as the count of the longest delay. A key's tags pass through the daemon, which cannot
+ * compute one, because the salt and verifier are sealed in the key. */
 #include "hsm-sim/core/login/refusals.h"
 
 #include <string.h>

@@ -1,5 +1,14 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Issues and applies the cluster's audit encryption setting (docs/internals/audit-format.md). */
+/* Issues and applies the cluster's audit encryption setting (docs/internals/audit-format.md).
+ *
+ * The setting is section 12 of the cluster record's annex, so new members and backups receive
+ * it. In the notation of docs/internals/formats.md:
+ *
+ *   random id 16, issuing core 16, public key 32 (zeros for off), auditor tag 32
+ *   auditor tag = HK(auditor key, "", "audit-encryption", the 64 bytes before it, 32)
+ *
+ * Each core keeps the Auditor's public key in its own state, so even a sealed member encrypts
+ * its records. */
 #include "hsm-sim/core/state/audit_encryption.h"
 
 #include <stddef.h>

@@ -1,6 +1,18 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Issues and applies the setting that names the cluster's Auditor
- * (docs/internals/audit-format.md). */
+ * (docs/internals/audit-format.md).
+ *
+ * It is the annex section AUDITOR, in the notation of docs/internals/formats.md:
+ *
+ *   public key 32, u64 serial, u64 time of the first password, id that the row is bound to 16,
+ *   password row 112, wrapped key 32, auditor tag 32, u32 classes, u64 their generation,
+ *   SHA-256 of the encryption setting, signature 64
+ *   wrapped key = Ed25519 private key XOR HK(scrypt of the row, "", "auditor-wrap", public key, 32)
+ *   auditor tag = HK(auditor key, "", "auditor-tag", public key, 32)
+ *
+ * The signature covers all bytes before it. A core accepts its first such setting if it has no
+ * Auditor, is joining, or can verify the tag. From then on it requires the same public key and a
+ * serial that is not lower. The key survives password changes, so a core may miss several. */
 #include "hsm-sim/core/state/cluster_auditor.h"
 
 #include <stddef.h>
