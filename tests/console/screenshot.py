@@ -16,5 +16,6 @@ with Page() as page:
     page.finish({"Keyring password": (DIR / "gateway/transit.pin").read_text().strip()})
     page.go("applications")
     page.shows("app-shop")
-    page.screen(1280, 780)
+    page.shows("connected")
+    page.screen(1280, page.value("Math.ceil(probe.all('section').pop().getBoundingClientRect().bottom) + 22"))
     page.screenshot(Path(sys.argv[1], "console-applications.png"))

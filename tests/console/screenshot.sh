@@ -7,6 +7,8 @@
 . "$(dirname "$0")/../lib/e2e.sh"
 # shellcheck source=tests/lib/browser.sh
 . "$here/tests/lib/browser.sh"
+# shellcheck source=tests/lib/gateway.sh
+. "$here/tests/lib/gateway.sh"
 
 work() {
     local end=$((SECONDS + 60 * ${MINUTES:-5}))
@@ -27,6 +29,7 @@ t "a cluster with a console starts" up
 t "an administrator account is created" admin m1 account create alice admin --po-pin-file "$(pin po)"
 t "a recovery key is created" admin m1 backup key 2 ann,ben,cem --out shares --po-pin-file "$(pin po)"
 t "applications are added" applications
+t "the gateway starts" gateway_start gateway
 t "an application signs" work
 t "the screenshots are saved" in_browser screenshot "$here/docs"
 e2e_finish
