@@ -1,7 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Inspects the data of a member whose cluster has permanently lost its majority, and rewrites its
  * log with itself as the only voter in a new recovery epoch (docs/internals/replication.md 9). The
- * member must be stopped. join/recover.c continues once it leads. */
+ * member must be stopped. join/recover.c continues once it leads.
+ *
+ * The other members' rows stay until `member delete`, so that those members learn why they are
+ * refused. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>

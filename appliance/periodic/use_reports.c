@@ -1,6 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Proposes UsesReport commands. Applying one twice does no harm, so a report whose outcome is
- * unknown simply stays in the queue. */
+ * unknown simply stays in the queue.
+ *
+ * A report has up to 1,024 rows, and at most one goes out in a second. Reports that are not full
+ * average one in 10 seconds, with a burst of 30. An orderly stop sends the rest for up to 500
+ * ms. The member also queues up to 2,048 names of gateways' callers for its reports. */
 #include "appliance/periodic/use_reports.h"
 
 #include <stdlib.h>

@@ -3,7 +3,13 @@
  *
  * A call destroys only certificates that it saw before it created their successor, even if that
  * means creating a second copy first. So the last certificate that concurrent calls create is never
- * destroyed, and its claim makes its creator see all the others. */
+ * destroyed, and its claim makes its creator see all the others.
+ *
+ * A stored certificate with CA:TRUE is certainly a CA's if it has keyCertSign, a path length or
+ * name constraints, or has issued another stored one. Any other is replaced if it is self-signed
+ * and the new one has another subject. It is also replaced if the new one lacks those marks too,
+ * unless its common name has a word such as CA or Root, and neither has a host name, an IP
+ * address or an extended key usage. */
 #include "base/clock.h"
 #include "base/crypt/x509_facts.h"
 #include "base/crypt/x509_renewal.h"

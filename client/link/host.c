@@ -1,5 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Resolves host names. The library starts no threads, so only resolver timeouts limit a lookup. */
+/* Resolves host names. The library starts no threads, so only resolver timeouts limit a lookup.
+ *
+ * Lookups block the calling thread, so the client caches them. While another member is up, it
+ * resolves only new names and those of unreachable members. When all seem to be down, it tries
+ * each at its cached address before it waits for a full lookup, because a member may have
+ * returned unnoticed. */
 #include "client/link/host.h"
 
 #include <stdbool.h>

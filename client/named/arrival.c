@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Orders and groups the writes that give an arriving key its state. */
+/* Orders and groups the writes that give an arriving key its state.
+ *
+ * A key that exceeds one transaction arrives in several, and each of them requires that the
+ * key's record is unchanged. */
 #include "client/named/arrival.h"
 
 #include <sys/param.h>

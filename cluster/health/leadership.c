@@ -1,6 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Decides whether this member is healthy enough to lead, and transfers leadership if not
- * (docs/internals/replication.md 20). Loop thread. */
+ * (docs/internals/replication.md 20). Loop thread.
+ *
+ * A leader with a damaged store steps down, because an election costs less than a wrong result
+ * from that store. A busy daemon does not make its core count as unhealthy, unless the daemon's
+ * client loop stalls for ten seconds. */
 #include "base/disk_space.h"
 #include "base/log.h"
 #include "base/stall.h"

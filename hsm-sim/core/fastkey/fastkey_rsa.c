@@ -1,6 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* RSA operations on keys built from raw numbers with RSA_set0_*, blinded by blinding.c.
- * Both the primes and d are needed, because OpenSSL 3.0 ignores the primes if d is absent. */
+ * Both the primes and d are needed, because OpenSSL 3.0 ignores the primes if d is absent.
+ *
+ * An RSA implementation of our own would be faster, but would first need test vectors, fault and
+ * timing tests, and a second review. */
 #define OPENSSL_API_COMPAT 10101
 #pragma GCC diagnostic ignored "-Wdeprecated-declarations"
 

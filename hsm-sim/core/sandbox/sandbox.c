@@ -4,7 +4,10 @@
  * EPERM for any system call that is not on the allowlist. Main thread, at startup only.
  *
  * A build with RINGKEEP_ASAN omits the lock, the filter and the dump protection, because sanitizers
- * map terabytes and open /proc. */
+ * map terabytes and open /proc.
+ *
+ * arm64 lacks poll and time, so the filter also allows ppoll and clock_gettime, which libc uses
+ * there instead. */
 #include "hsm-sim/core/sandbox/sandbox.h"
 
 #include <errno.h>

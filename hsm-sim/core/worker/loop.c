@@ -1,7 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The main loop of a worker process. The daemon may change the ring at any moment, so each request
  * is copied completely into private memory before it is examined, and each reply is built in
- * private memory and then copied in. */
+ * private memory and then copied in.
+ *
+ * A worker withholds a recorded signature until the key manager has synced its record. Meanwhile
+ * it serves other calls, and collects up to 128 records for the next sync, which all workers
+ * share. If it has more, or a module signs, it waits for the disk. */
 #include "hsm-sim/core/worker/loop.h"
 
 #include <assert.h>
