@@ -13,6 +13,7 @@ stages=()
 declare -A command_of=() purpose_of=()
 stage() { stages+=("$1") command_of[$1]=$2 purpose_of[$1]=$3; }
 stage quick-start "$make quick-start-test RELEASE=\$(. deploy/toolchain/debian.sh && debian_release)" "the README in a bare root of this machine's Debian release"
+stage other-start "$make quick-start-test" "the README in a bare root of the other Debian release"
 stage other-release "$make test-release" "the test suite on the other Debian release"
 stage testing "$make quick-start-test RELEASE=testing" "the README and make check in a bare root of Debian testing, then OpenSSL 4"
 stage long "$make test-long" "the tests that make test omits"
