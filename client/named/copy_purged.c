@@ -34,7 +34,7 @@ static bool is_purged(const struct inventory_item *item)
 }
 
 /* A key's records and certificates share the fate of its secrets. */
-static bool is_wholly_purged(const struct inventory_item *head)
+static bool is_entirely_purged(const struct inventory_item *head)
 {
     bool has_key = false;
     for (const struct inventory_item *i = head; i != NULL; i = i->next) {
@@ -59,14 +59,14 @@ static void report(struct named_copy *x, const struct inventory_item *item)
 
 static void check_key(struct named_copy *x, struct inventory_item *head)
 {
-    const bool whole = is_wholly_purged(head);
+    const bool entire = is_entirely_purged(head);
     bool told = false;
     for (struct inventory_item *i = head; i != NULL; i = i->next) {
-        if (!named_is_selected(i) || (!whole && !is_purged(i))) {
+        if (!named_is_selected(i) || (!entire && !is_purged(i))) {
             continue;
         }
         i->tag |= x->purged == NAMED_PURGED_STAY_OUT ? NAMED_IGNORED : 0u;
-        if (!whole || !told) {
+        if (!entire || !told) {
             report(x, i);
         }
         told = true;

@@ -25,7 +25,7 @@ t "a namesake of that one is archived and purged" eval 'create twin && as_user p
 t "the restore of the namesake says what it leaves out" refused_text 0 "left out 'twin', which was purged" restore vault/new
 t "nothing has returned" is "$(objects)" 0
 t "the older archive leaves out the named key" refused_text 0 "left out 'gone', which was purged" restore vault/old
-t "and the pair" refused_text 0 "left out 'pair', which was purged" restore vault/old
+t "it leaves out the key pair too" refused_text 0 "left out 'pair', which was purged" restore vault/old
 t "only the key that was not purged is back" keys twin
 t "the purge still stands" key deleted gone
 t "--with-purged brings them back" refused_text 0 "'pair' was purged in the target" restore vault/old --with-purged

@@ -104,7 +104,7 @@ t "the group's report names the other" eval 'as_user --json key deleted both lon
 t "the group deletes a key" eval 'gives 200 PUT keys/x "{}" && delete x'
 t "one of its keyrings is taken from the gateways" admin m1 keyring unassign two demo-client --po-pin-file "$(pin po)"
 t "a purge then fails" gives 503 PUT keys/x/purge
-t "so does an undeletion, which does not take the key for missing" gives 503 PUT keys/x/undelete
+t "an undeletion fails too, and does not take the key for missing" gives 503 PUT keys/x/undelete
 t "the keyring returns" admin m1 keyring assign two demo-client --po-pin-file "$(pin po)"
 t "the purge then succeeds" wait_ok 30 "the gateway's login" gives 200 PUT keys/x/purge
 t "neither keyring has the key" is "$(as_user --json key deleted both | jq -c .rows)" "[]"
