@@ -226,10 +226,10 @@ static enum err tend_password(struct unsealer *u, const struct round *r)
     return e;
 }
 
-/* A key that the core has lost was removed on purpose, which the password must not undo. */
+/* A key that the core has lost was removed on purpose, which only other ways undo. */
 static bool needs_password(const struct unsealer *u, const struct round *r)
 {
-    if (!r->store.is_live) {
+    if (!r->store.is_live && (r->store.key == NULL || !u->is_unsealed)) {
         return r->store.key == NULL;
     }
     if (u->is_unsealed) {
@@ -290,6 +290,9 @@ static enum err tend(struct unsealer *u, struct round *r)
     REQUIRE(r->has_ways, ERR_CONFIG);
     if (r->store.is_live) {
         return tend_key(u, r);
+    }
+    for (unsigned i = 0; r->store.key != NULL && i < u->ways.count; i++) {
+        memcpy(u->report.down[u->report.down_count++], u->ways.way[i].name, WAY_NAME + 1);
     }
     REQUIRE(r->store.key == NULL,
             cli_error(s, ERR_NOTFOUND, "the core does not have the unseal key in %s%s",

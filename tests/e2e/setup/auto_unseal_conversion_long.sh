@@ -16,7 +16,7 @@ severity() { admin m1 --json status | json '[f["severity"] for f in d["findings"
 comes_back() { restart_sealed m1 && wait_ok 30 "m1 to unseal itself" member_is m1 authorized; }
 is_converted() { logs "deleted the stored CO password" && test ! -e /etc/ringkeep/co.cred; }
 BIN=$BUILD/tests/older MEMBERS=1 t "a member of the previous version is up" up
-t "it is upgraded under a hold" eval 'po m1 cluster hold && restart_sealed m1 && unseal m1 && machine_member m1 && new_pin second'
+t "it is upgraded under a hold" eval 'po m1 cluster hold && restart_sealed m1 && admin m1 cluster unseal --co-pin-file "$(pin co)" && machine_member m1 && new_pin second'
 
 # -- under the hold --
 printf '[way a]\nencrypt = a\ndecrypt = b\n' | install -m 644 /dev/stdin /etc/ringkeep/unseal.conf

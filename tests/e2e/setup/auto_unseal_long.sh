@@ -51,7 +51,7 @@ t "a missing program" pair "nowhere: not found" nowhere nowhere
 t "endless output" pair "more than 16384 bytes" yes cat
 t "no output" pair "but no output" true cat
 t "a decryption with another result" pair "cannot decrypt a new unseal key: its output is not the key" "$DIR/kms a" "openssl rand -hex 32"
-t "a traced key is masked" pair 'key: \*\{64\}$' "cat >&2 && false" cat
+t "a traced key is masked" pair 'key: [*]{64}' "cat >&2 && false" cat
 t "a way that fails only in the service" pair "inside the sandbox of ringkeep-authorize.service, the way x cannot decrypt" \
     "$DIR/kms a" "test \$HOME != $state && $DIR/kms a -d"
 ways a
@@ -104,10 +104,10 @@ t "the loss of systemd's key is noticed" mends "the way systemd fails" lose_secr
 t "the key is removed" admin m1 cluster remove-unseal-key
 store_by_hand co
 t "a stored password does not undo that" eval 'restart_sealed m1 && reports m1 "sealed: the core does not have the unseal key"'
-t "the CO unseals by hand" unseal m1
+t "the CO unseals by hand" admin m1 cluster unseal --co-pin-file "$(pin co)"
 
 # -- three members, and a copy --
-three_members() { stop_service && "$here/deploy/down.sh" && rm -r m1 secrets client pins && up && machine_member m3 && set_up m3 co; }
+three_members() { stop_service && "$here/deploy/down.sh" && find . -mindepth 1 ! -name service.log -delete && up && machine_member m3 && set_up m3 co; }
 t "m3 of a new cluster unseals itself" three_members
 t "setup has deleted the stored password" test ! -e /etc/ringkeep/co.cred
 t "the others do not" wait_ok 20 "the finding" finds auto-unseal "m1 m2"
