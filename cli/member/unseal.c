@@ -270,6 +270,17 @@ static enum err pin_core(struct unsealer *u)
     return ERR_OK;
 }
 
+static enum err report_no_key(struct cli *s)
+{
+    const struct cli_source *source = options_source(&s->options, "co");
+    const char *file = source != NULL ? source->file : s->options.secrets;
+    REQUIRE(!s->options.service,
+            cli_error(s, ERR_NOTFOUND, "this member has no unseal key; to make one, run: %s",
+                      UNSEAL_FIX));
+    return cli_error(s, ERR_NOTFOUND, "this member has no unseal key; supply the CO password in %s",
+                     file != NULL ? file : "--co-pin-file");
+}
+
 static enum err tend(struct unsealer *u, struct round *r)
 {
     struct cli *s = u->s;
@@ -298,9 +309,7 @@ static enum err tend(struct unsealer *u, struct round *r)
             cli_error(s, ERR_NOTFOUND, "the core does not have the unseal key in %s%s",
                       r->store.path,
                       s->options.service ? "" : "; delete that file to get a new key"));
-    return cli_error(s, ERR_NOTFOUND, "this member has no unseal key; to make one, %s",
-                     s->options.service ? "run: " UNSEAL_FIX
-                                        : "supply the CO password by --co-pin-file or --secrets");
+    return report_no_key(s);
 }
 
 static void write_report(struct unsealer *u, const struct round *r, enum err e)

@@ -29,9 +29,9 @@ t "--watch reads no descriptor" refused_text 2 "whenever it needs it" admin m3 c
 t "--watch refuses --json" refused_text 2 "only writes a log" admin m3 --json cluster unseal --watch --co-pin-file "$stored"
 install -m 600 <(echo "po = not needed here") "$DIR/partial"
 start_unsealer --secrets "$DIR/partial"
-t "a secrets file without the password is reported" reports "has no unseal key; to make one, supply the CO password"
+t "a secrets file without the password is reported" reports "has no unseal key; supply the CO password in $DIR/partial"
 start_unsealer
-t "a missing file is reported before it is needed" reports "has no unseal key"
+t "a missing file is reported before it is needed" reports "supply the CO password in $stored"
 t "the state is logged" reports "member state: authorized"
 t "the core is pinned before the password is needed" grep "$(member_field m3 core)" "$DIR/unsealer.pins"
 
