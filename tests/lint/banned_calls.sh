@@ -40,6 +40,7 @@ writers=(
     ':!cli/app/' ':!cli/client/'                                # fixed names in a client's directory
     ':!cli/apply/dev_cluster.c' ':!cli/scratch.c'               # fixed names in a temporary member
     ':!cli/backup/drill_member.c' ':!cli/setup/setup.c'         # a new log and a marker, which no option names
+    ':!cli/member/unseal_store.c' ':!cli/member/unseal_service.c' # fixed names beside the pins
     ':!cli/setup/rsyslog.c'                                     # an empty file for rsyslog's receipt
 )
 ban "write a command's output with cli_file_write or staged_open, and list it in cli/main/outputs.def" \

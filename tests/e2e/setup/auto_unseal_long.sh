@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
 # Runs the command of ringkeep-authorize.service with ways that are wrong, down or hung, with interrupted setups, and with a copied
-# member. tests/e2e/setup/systemd_unseal.sh runs it under systemd.
+# member. tests/e2e/setup/systemd_unseal_long.sh runs it under systemd.
 # shellcheck source=tests/lib/clock_shift.sh
 . "$(dirname "$0")/../../lib/clock_shift.sh"
 # shellcheck source=tests/lib/e2e.sh
@@ -85,7 +85,9 @@ t "the metric has the way that is down" wait_ok 10 "the metric" has_metric 'ring
 t "it has the one that works" has_metric 'ringkeep_unseal_way_up{way="c"} 1'
 t "it is a lapse" wait_ok 10 "the metric" has_metric 'ringkeep_protections_lapsed 1'
 rm b.down
-t "the hung way is ended" eval 'logs "the way a fails: no answer within 30 s" && rm a.hangs && ! kill -0 "$hung"'
+t "the hung way is ended" logs "the way a fails: no answer within 30 s"
+t "its process is gone" refused 1 kill -0 "$hung"
+rm a.hangs
 t "the finding ends when the ways return" wait_ok 70 "a pass" result_is auto-unseal passed
 
 # -- an interrupted setup, and damage --

@@ -88,7 +88,9 @@ t "the CO password changes" as m1 co co password --new-pin-file $keys/new
 each put co "an officer's password: new"
 t "an SMK rollover begins" as m1 po smk rollover start --without m3 --co-pin-file $keys/co
 t "all come back from a power failure" power_failure
-t "the rollover ends" wait_ok 180 "the rollover" eval 'as m1 po smk rollover end --co-pin-file $keys/co'
+is_ready() { on m1 ringkeep smk rollover status | grep "ready to end"; }
+t "the data is resealed" wait_ok 180 "the rollover" is_ready
+t "the rollover ends" as m1 po smk rollover end --co-pin-file $keys/co
 alone() { each power_off && power_on "$1" && wait_ok 90 "$1" field_is "$1" state authorized && field_is "$1" unsealed_by_key yes; }
 t "each member's key then unseals it without a peer" each alone
 t "all come back again" power_failure
