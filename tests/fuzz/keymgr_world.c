@@ -150,6 +150,7 @@ static const struct {
     [WORLD_SO_SET] = { 3, 1, false, NULL, FIXTURE_SO },
     [WORLD_KRCO_SET] = { 3, 6, true, NULL, FIRST },
     [WORLD_DOMAIN_SET] = { 3, 0, false, NULL, FIXTURE_DOMAIN },
+    [WORLD_UNSEAL_KEY] = { ENVELOPE_UNSEAL, 0, false, "the first unseal key of 32 bytes", NULL },
 };
 
 static struct bytes seal(struct world *w, unsigned item)

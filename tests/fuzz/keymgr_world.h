@@ -36,6 +36,7 @@ enum world_item {
     WORLD_INVITE,
     WORLD_ZERO,
     WORLD_LABEL,
+    WORLD_UNSEAL_KEY,
     WORLD_ITEMS
 };
 enum world_handle {

@@ -35,7 +35,6 @@ static const struct rule {
     { "auditor status", AUDIT_LOGMANAGE, USES_RESERVE },
     { "cluster authorize", AUDIT_MANAGE, USES_RESERVE },
     { "cluster use-unseal-key", AUDIT_MANAGE, USES_RESERVE },
-    { "cluster remove-unseal-key", AUDIT_MANAGE, USES_RESERVE },
     { "ped present", AUDIT_MANAGE, FREES_SPACE }, /* needed for the Auditor's quorum login */
     { "policy set", AUDIT_MANAGE, USES_RESERVE },
     { "hsm zeroize", AUDIT_MANAGE, USES_RESERVE },

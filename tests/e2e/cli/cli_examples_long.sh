@@ -235,6 +235,7 @@ run "cluster pair"
 run "cluster key-grace"
 each "cluster hold" "cluster finalize"
 AT=m3 run "cluster unseal-from-peer"
+AT=m3 run "cluster remove-unseal-key"
 run "member remove"
 t "m3 stops" stop_member m3
 join 4

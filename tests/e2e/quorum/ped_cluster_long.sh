@@ -85,6 +85,19 @@ t "the PO and CO quorums start an SMK rollover" both smk rollover start --ped po
 t "the SMK rollover finishes" finish_rollover
 t "the activation survives the SMK rollover" signs
 t "the CO's quorum still authorizes after the rollover" both cluster unseal --ped co
+unseal_key() ( # unseal_key set|use [OPTION...]
+    # shellcheck disable=SC2317 # called through quorum
+    admin() {
+        case $2 in
+        ped) ringkeep --socket m1/ctl/admin.sock --pins secrets/cores "${@:2}" ;;
+        *) "$BUILD/tests/standalone/unseal_key_client" "$2" --socket m1/ctl/admin.sock --pins secrets/cores "${@:3}" <unseal.key ;;
+        esac
+    }
+    both "$@"
+)
+head -c 32 /dev/urandom >unseal.key
+t "the CO's quorum sets an unseal key" unseal_key set --ped co
+t "that key needs no quorum" unseal_key use
 
 ca_deactivate() { # prints the return value
     RINGKEEP_CONF=$DIR/secure/ringkeep.conf foreign python3 -c '

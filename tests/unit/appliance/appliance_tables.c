@@ -59,12 +59,32 @@ Test(dispatch, key_operations_require_a_user_role_and_an_authorized_core, .timeo
 Test(admin_table, commands_are_unique_and_have_help_unless_internal, .timeout = 60)
 {
     static const char *const internal_commands[] = {
-        "challenge",        "member arrival",    "keyring batch", "backup progress",
-        "backup read",      "backup put",        "backup open",   "backup drilled",
-        "audit read",       "backup try",        "ped load",      "console sign-in",
-        "console sign-out", "console passwords", "console login", "console passwd",
-        "console keys",     "app password",      "app user",      "app passwords",
-        "app end-old",      "status production", "status accept", "status withdraw",
+        "challenge",
+        "member arrival",
+        "keyring batch",
+        "backup progress",
+        "backup read",
+        "backup put",
+        "backup open",
+        "backup drilled",
+        "audit read",
+        "backup try",
+        "ped load",
+        "console sign-in",
+        "console sign-out",
+        "console passwords",
+        "console login",
+        "console passwd",
+        "console keys",
+        "app password",
+        "app user",
+        "app passwords",
+        "app end-old",
+        "status production",
+        "status accept",
+        "status withdraw",
+        "cluster set-unseal-key",
+        "cluster use-unseal-key",
     };
     size_t count = 0;
     const struct admin_row *rows = admin_listener_rows(&count);
