@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "appliance/command/handlers.h"
+#include "appliance/command/preview.h"
 #include "appliance/command/step.h"
 #include "appliance/periodic/periodic.h"
 #include "appliance/state/unseal_key.h"
@@ -141,4 +142,20 @@ void admin_unseal_key_remove(struct admin_request *r)
 {
     const struct core_request q = { .command = CORE_UNSEAL_KEY_REMOVE };
     admin_core(r, &q, "removing the unseal key", on_removed);
+}
+
+static void preview_removal(struct admin_request *r)
+{
+    char ids[IDS_TEXT];
+    if (ids_of(core_port_status(r->a->port), ~0u, ids)[0] == '\0') {
+        admin_preview(r, "change nothing, because this member has no unseal key");
+    } else {
+        admin_preview(
+            r, "end the unseal key %s, so that only a peer or the CO can unseal this member", ids);
+    }
+}
+
+void admin_unseal_key_remove_preview(struct admin_request *r)
+{
+    admin_refresh(r, preview_removal);
 }

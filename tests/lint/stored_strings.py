@@ -21,6 +21,7 @@ NUMERIC_MAGIC = re.compile(r"#define STATE_MAGIC 0x([0-9a-f]{8})u")
 HK_USES = (
     ("", r"\bcrypt_hk\([^;{]*;"),
     ("sks/smk/", r"\b(?:derive|key_of)\([^;{]*;|\buse_label\[\w*\] = \{[^;]*;"),
+    ("hsm-sim/core/state/unseal_slots.c", r"\bderive\([^;{]*;"),
     ("", r"\bstruct hybrid_use \w+ = \{[^;]*;"),
     ("proto/ped/quorum.c", r"\bstruct box \w+ = \{[^;]*;"),
 )

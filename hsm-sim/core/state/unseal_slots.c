@@ -7,8 +7,6 @@
 #include "base/crypt/hybrid.h"
 #include "base/wipe.h"
 
-#define WRAP_LABEL "unseal-key-wrap"
-
 struct slot {
     uint8_t proved, boxed;
     uint8_t id[UNSEAL_KEY_ID], public_key[32], share[32];
@@ -65,10 +63,10 @@ static enum err derive_wrapping_key(const struct keymgr_state *s,
                                     uint8_t out[CRYPT_KEY])
 {
     if (!slot->boxed) {
-        return derive(s, key, bytes_of(slot->share, sizeof slot->share), WRAP_LABEL, out);
+        return derive(s, key, bytes_of(slot->share, sizeof slot->share), "unseal-key-wrap", out);
     }
     KEY_SCOPED(private_key);
-    const struct hybrid_use use = { WRAP_LABEL, bytes_of(s->core_id, ID_SIZE) };
+    const struct hybrid_use use = { "unseal-key-wrap", bytes_of(s->core_id, ID_SIZE) };
     TRY(derive_private(s, key, private_key));
     return hybrid_receive((struct hybrid_private){ private_key, NULL }, slot->share, &use, out);
 }
@@ -162,7 +160,7 @@ enum err unseal_slots_follow(struct keymgr_state *s, const uint8_t cuk[CRYPT_KEY
 {
     KEY_SCOPED(ephemeral);
     KEY_SCOPED(wrapping_key);
-    const struct hybrid_use use = { WRAP_LABEL, bytes_of(s->core_id, ID_SIZE) };
+    const struct hybrid_use use = { "unseal-key-wrap", bytes_of(s->core_id, ID_SIZE) };
     struct slots all = slots_of(s);
     for (struct slot *slot = all.slot; slot < all.slot + all.count; slot++) {
         slot->boxed = 1;

@@ -20,6 +20,8 @@ t "the audit log names the key" audited m1 "unseal key used.*$(member_field m1 u
 t "the member restarts again" restart m1
 t "it is sealed" wait_ok 20 "the seal" unblocked m1
 t "no key is set on a sealed member" key SEALED set m1 --co-pin-file "$(pin co)"
+t "a dry run names the key" refused_text 0 "end the unseal key $(member_field m1 unseal_key)" \
+    admin m1 cluster remove-unseal-key --dry-run
 t "a sealed member's key is removed" refused_text 0 'removed +1' admin m1 cluster remove-unseal-key
 t "the removal can be repeated" refused_text 0 'removed +0' admin m1 cluster remove-unseal-key
 t "the removed key unseals nothing" refused_text 0 "this member has no unseal key" key NOTFOUND use m1

@@ -87,6 +87,7 @@ for m in m1 m2 m3; do t "$m is healthy after the event" become_healthy "$m"; don
 t "m3 is removed" admin m1 member remove m3 "${po[@]}"
 t "its key ends with it" wait_ok 10 "the erasure" lacks m3 unseal_key
 t "the members stop" stop_all
+# shellcheck disable=SC2120 # called through t
 recover() { "$BUILD/ringkeep" cluster recover "$DIR/m1/ringkeepd.conf" "$@"; }
 t "m1 is recovered" recover "$(recover | sed -n 's/.*To continue.* \([0-9a-f]\{16\}\)$/\1/p')"
 start_member m1
