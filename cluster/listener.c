@@ -185,6 +185,8 @@ static void on_stranger(struct guest *g, const struct frame *f)
     if (e == ERR_LAGGING) {
         cluster_answer(g->link, FRAME_PEER_HELLO, f->request, e,
                        "this member has an older membership list");
+    } else if (e == ERR_NOTFOUND) {
+        cluster_answer(g->link, FRAME_PEER_HELLO, f->request, e, NO_MEMBER);
     }
     link_end(g->link, ERR_IDENTITY, NO_MEMBER);
 }

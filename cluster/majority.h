@@ -13,5 +13,8 @@ struct cluster;
 bool cluster_lacks_majority(const struct cluster *c);
 /* True while this member has just started, and has had no time to learn whether it is behind. */
 bool cluster_is_starting(const struct cluster *c);
+/* True if a peer has said that its newer membership list lacks this member. A member that was
+ * deleted while it was down learns of that in no other way. Loop thread. */
+bool cluster_is_disowned(const struct cluster *c);
 
 #endif

@@ -20,8 +20,8 @@ enum err unseal_key_verdict(const struct appliance *a, const char **why)
     struct cluster_member all[LIMIT_MEMBERS];
     struct tamper_state tamper;
     bool listed = false, is_copy = false, may_be_copy = false;
-    const bool informed =
-        cluster_currency(a->cluster) == CLUSTER_CURRENT || cluster_lacks_majority(a->cluster);
+    const bool is_current = cluster_currency(a->cluster) == CLUSTER_CURRENT;
+    const bool informed = is_current || cluster_lacks_majority(a->cluster);
     const unsigned count = cluster_members(a->cluster, all, LIMIT_MEMBERS);
     for (unsigned i = 0; i < count; i++) {
         listed = listed || all[i].self;
@@ -48,9 +48,10 @@ enum err unseal_key_verdict(const struct appliance *a, const char **why)
                    "the unseal key waits until this member has heard from the others: try again "
                    "in a few seconds",
                    why));
-    REQUIRE(listed, refuse(ERR_IDENTITY,
-                           "an unseal key does not unseal a member that was removed: see "
-                           "ringkeep status",
-                           why));
+    REQUIRE(listed && (is_current || !cluster_is_disowned(a->cluster)),
+            refuse(ERR_IDENTITY,
+                   "an unseal key does not unseal a member that was removed or deleted: see "
+                   "ringkeep status on another member",
+                   why));
     return ERR_OK;
 }

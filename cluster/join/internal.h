@@ -108,7 +108,7 @@ struct introductions {
 };
 void introduce_tick(struct cluster *c, uint64_t now_ms); /* prepares our own introduction */
 /* Judges the first frame from an unknown key, and on success adds its member to the directory.
- * ERR_LAGGING: the sender should introduce itself. */
+ * ERR_LAGGING: the sender should introduce itself. ERR_NOTFOUND: its list is older than ours. */
 enum err introduce_hello(struct cluster *c,
                          const uint8_t spki_hash[X509_SPKI_HASH],
                          const struct frame *f) MUST_USE;

@@ -113,9 +113,10 @@ enum err introduce_hello(struct cluster *c,
     REQUIRE(f->type == FRAME_PEER_HELLO && version != 0, ERR_IDENTITY);
     TRY(message_unpack_lenient(&ringkeep__peer_hello__descriptor, f->payload, &arena, &message));
     const Ringkeep__PeerHello *h = message;
-    REQUIRE(h->membership_version > version &&
+    REQUIRE(h->has_membership_version && h->membership_version != version &&
                 bytes_equal(wire_bytes(h->cluster_id), bytes_of(c->self.cluster_id, ID_SIZE)),
             ERR_IDENTITY);
+    REQUIRE(h->membership_version > version, ERR_NOTFOUND); /* it has missed its own removal */
     REQUIRE(h->has_introduction && cluster_now_ms(c) >= all->verify_ms, ERR_LAGGING);
     const enum err e = accept_proof(c, spki_hash, h);
     if (e != ERR_OK) {

@@ -120,6 +120,7 @@ struct peer {
     unsigned unanswered_hellos;
     uint64_t too_old_ms; /* when its hello was last refused for its release, or 0 */
     bool lacks_us;       /* it answered our last hello by asking for an introduction */
+    bool disowns_us;     /* since our last link, it has said that a newer list lacks our key */
     char hello_address[LIMIT_ADDRESS]; /* from its hello; may be newer than its row */
     struct call *first, **end;
     unsigned calls;

@@ -9,6 +9,7 @@
 #include "base/log.h"
 #include "base/syserr.h"
 #include "cluster/link/internal.h"
+#include "cluster/majority.h"
 #include "peer.pb-c.h"
 
 #define BACKOFF_FIRST_MS 100u
@@ -208,7 +209,7 @@ static void came_up(struct peer *p)
     }
     p->answered_ms = cluster_now_ms(p->c);
     p->absent = false;
-    p->lacks_us = false;
+    p->lacks_us = p->disowns_us = false;
     p->up = true;
     p->unanswered_hellos = 0;
     p->backoff_ms = BACKOFF_FIRST_MS;
@@ -288,6 +289,7 @@ static void on_closed(void *arg, struct link *l, enum err e, const char *why)
         p->c->refused_ms = cluster_now_ms(p->c);
     }
     p->lacks_us = e == ERR_LAGGING;
+    p->disowns_us = p->disowns_us || e == ERR_NOTFOUND;
     p->absent = !p->up && e != ERR_CANCELLED;
     p->link = NULL;
     p->up = false;
@@ -334,6 +336,15 @@ void peer_tick(struct cluster *c, uint64_t now_ms)
             dial(p);
         }
     }
+}
+
+bool cluster_is_disowned(const struct cluster *c)
+{
+    bool any = false;
+    for (unsigned i = 0; i < c->peer_count; i++) {
+        any = any || c->peers[i]->disowns_us;
+    }
+    return any;
 }
 
 /* -- the set of peers ------------------------------------------------------------------ */

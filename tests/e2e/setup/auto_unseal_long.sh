@@ -124,4 +124,9 @@ t "it is sealed" member_is m4 sealed
 t "the CO can unseal it by hand" admin m4 cluster unseal --co-pin-file "$(pin co)"
 for m in m4 m1 m2 m3; do stop_member "$m"; done
 t "the original unseals itself without a majority" eval 'machine_member m3 && start_member m3 && unsealed_by_key m3 60'
+two_serve() { stop_member m3 && start_member m1 && start_member m2 && wait_ok 30 m1 member_is m1 sealed && admin m1 cluster unseal --co-pin-file "$(pin co)"; }
+t "the others serve without it" eval 'two_serve && wait_ok 30 m2 member_is m2 authorized'
+t "it is deleted while it is down" retry_ok 20 "a leader" po m1 member delete m3
+t "beside its former peers, it learns of that" eval 'start_member m3 && logs "does not unseal a member that was removed or deleted"'
+t "it stays sealed" member_is m3 sealed
 e2e_finish
