@@ -31,6 +31,7 @@ struct reader {
     size_t count;
     config_line_cb cb; /* replaces `keys` unless NULL */
     void *arg;
+    bool has_commands;
     unsigned line;
     char section[64];
     char *error;
@@ -74,7 +75,10 @@ static char *after_quotes(char *text)
 /* `#` starts a comment after a blank. read_pair removes a value's `;` comment. */
 static void cut_comment(void *arg, char *text)
 {
-    (void)arg;
+    const struct reader *r = arg;
+    if (r->has_commands && *text != '[') {
+        return;
+    }
     for (char *at = after_quotes(text); *at != '\0'; at++) {
         if (*at == '#' && (at == text || text_is_blank(at[-1]))) {
             *at = '\0';
@@ -203,6 +207,12 @@ static const char *plain_value(char *value)
     return text_unquote(value);
 }
 
+static bool is_one_quotation(const char *value)
+{
+    return (*value == '"' || *value == '\'') &&
+           strchr(value + 1, *value) == value + strlen(value) - 1;
+}
+
 static enum err pass_line(struct reader *r, const char *key, const char *value)
 {
     const char *problem = r->cb(r->arg, r->line, key, value);
@@ -219,7 +229,8 @@ static enum err read_pair(struct reader *r, const char *key, char *raw)
     const bool is_path = strpbrk(raw, ";'") != NULL && names_a_file(r, raw);
     /* `setup --backup-dir` writes its path without quotes, and that path may end with `;`. */
     const bool is_bare = is_path && raw[0] == '/' && strpbrk(raw, " \t") == NULL;
-    const char *value = is_bare ? raw : plain_value(raw);
+    const bool is_command = r->has_commands && !is_one_quotation(raw);
+    const char *value = is_bare || is_command ? raw : plain_value(raw);
     if (is_path && strlen(value) != size) {
         return refuse(r,
                       "%s is ambiguous, because a path exists whose name includes the quotes or "
@@ -278,7 +289,7 @@ static enum err check_line(struct reader *r, const char *line, size_t size)
 
 static enum err read_lines(struct reader *r, struct buf *text)
 {
-    struct ini ini = { .rest = (char *)text->data, .cut_comment = cut_comment };
+    struct ini ini = { .rest = (char *)text->data, .cut_comment = cut_comment, .arg = r };
     for (size_t at = 0, size = 0; at < text->size; at += size + 1) {
         const char *line = ini.rest + at, *end = memchr(line, '\n', text->size - at);
         size = end == NULL ? text->size - at : (size_t)(end - line);
@@ -354,5 +365,12 @@ enum err config_read(
 enum err config_each(const char *path, config_line_cb cb, void *arg, char *error, size_t error_size)
 {
     struct reader r = { .path = path, .cb = cb, .arg = arg };
+    return read_path(&r, error, error_size);
+}
+
+enum err config_each_command(
+    const char *path, config_line_cb cb, void *arg, char *error, size_t error_size)
+{
+    struct reader r = { .path = path, .cb = cb, .arg = arg, .has_commands = true };
     return read_path(&r, error, error_size);
 }

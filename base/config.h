@@ -46,5 +46,9 @@ typedef const char *(*config_line_cb)(void *arg, unsigned line, const char *key,
 /* Like config_read, but leaves the meaning of the lines to cb. */
 enum err config_each(
     const char *path, config_line_cb cb, void *arg, char *error, size_t error_size) MUST_USE;
+/* Like config_each, for values that are shell commands: their quotes, `;` and `#` are left to the
+ * shell. Only quotes around a whole value that has no others are removed. */
+enum err config_each_command(
+    const char *path, config_line_cb cb, void *arg, char *error, size_t error_size) MUST_USE;
 
 #endif
