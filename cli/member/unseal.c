@@ -373,13 +373,12 @@ static struct unsealer unsealer; /* the signal handler needs it */
 
 static void on_stop(int number)
 {
-    (void)number;
     for (unsigned i = 0; i < UNSEAL_WAYS; i++) {
         if (unsealer.trial[i].run.pid > 0) {
             (void)kill(-unsealer.trial[i].run.pid, SIGKILL);
         }
     }
-    _exit(0);
+    _exit(unsealer.s->options.unattended ? 128 + number : 0);
 }
 
 static bool is_trying(const struct unsealer *u)
@@ -436,10 +435,8 @@ static enum err keep_unsealed(struct cli *s)
     *u = (struct unsealer){ .s = s };
     TRY(cli_report(s, admin_cores_file(&link, pins), &link.failure));
     (void)snprintf(u->directory, sizeof u->directory, "%s", dirname(pins));
-    if (!s->options.unattended) {
-        (void)signal(SIGTERM, on_stop); /* a container's first process has no default actions */
-        (void)signal(SIGINT, on_stop);
-    }
+    (void)signal(SIGTERM, on_stop); /* a container's first process has no default actions */
+    (void)signal(SIGINT, on_stop);
     for (;;) {
         const enum err e = poll_quietly(u, previous);
         if (s->options.unattended && (u->is_unsealed || u->has_unsealed)) {

@@ -5,7 +5,6 @@
 #include <ctype.h>
 #include <errno.h>
 #include <fcntl.h>
-#include <poll.h>
 #include <signal.h>
 #include <strings.h>
 #include <sys/wait.h>
@@ -19,7 +18,9 @@
 #include "base/text.h"
 #include "host/tpm.h"
 
-#define SECRET_WORD 16u /* a word of this many letters and digits may be a key or a token */
+#define DIGITS "0123456789"
+#define LETTERS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ"
+#define ERROR_NAME "Exception" /* ends the long names of a cloud's errors */
 #define PCRS 24u
 
 /* -- the file -- */
@@ -78,7 +79,7 @@ static enum err read_file(struct cli *s, const char *path, struct ways *w)
                       "%s names commands that get the unseal key, so only root or this user may "
                       "own it and write to it",
                       path));
-    REQUIRE(config_each(path, on_line, w, error, sizeof error) == ERR_OK,
+    REQUIRE(config_each_command(path, on_line, w, error, sizeof error) == ERR_OK,
             cli_error(s, ERR_CONFIG, "%s", error));
     REQUIRE(w->count > 0, cli_error(s, ERR_CONFIG, "%s names no way: add [way NAME]", path));
     for (unsigned i = 0; i < w->count; i++) {
@@ -171,7 +172,7 @@ static void collect(struct way_run *r)
     for (ssize_t i = 0; i < count; i++) {
         if (said[i] == '\n' || said[i] == '\r') {
             r->column = 0;
-        } else if (r->column < sizeof r->line - 1) {
+        } else if (r->column < sizeof r->line - 1 && (r->column > 0 || !text_is_blank(said[i]))) {
             r->line[r->column++] = said[i];
             r->line[r->column] = '\0';
         }
@@ -179,19 +180,23 @@ static void collect(struct way_run *r)
     bytes_wipe(said, sizeof said);
 }
 
-/* The line goes into the log and into `status`, and a traced script prints what it handles. */
-static void mask_secrets(char *line)
+static void mask(char *line, const char *alphabet, size_t least)
 {
     while (*line != '\0') {
-        size_t size = 0;
-        while (isalnum((unsigned char)line[size])) {
-            size++;
-        }
-        if (size >= SECRET_WORD) {
+        const size_t size = strspn(line, alphabet), tail = strlen(ERROR_NAME);
+        if (size >= least && memcmp(line + size - tail, ERROR_NAME, tail) != 0) {
             memset(line, '*', size);
         }
         line += size > 0 ? size : 1;
     }
+}
+
+/* The line goes into the log and into `status`, and a traced script prints what it handles. */
+static void mask_secrets(char *line)
+{
+    mask(line, DIGITS LETTERS "+/", 43);     /* a key in base64 */
+    mask(line, DIGITS "abcdefABCDEF :", 47); /* a line of a hexadecimal dump */
+    mask(line, DIGITS LETTERS, 16);          /* a key or a token */
 }
 
 /* Also ends the command's own children. Returns its wait status. */
@@ -237,11 +242,29 @@ bool way_has_ended(struct way_run *r)
     return true;
 }
 
+/* The command has its own session, so a signal that ends this process would leave it running. */
 bool way_finish(struct way_run *r)
 {
-    while (!way_has_ended(r)) {
-        (void)poll(NULL, 0, WAY_POLL_MS);
+    static const int fatal[] = { SIGHUP, SIGINT, SIGTERM };
+    const struct timespec pause = { .tv_nsec = WAY_POLL_MS * 1000000L };
+    sigset_t held, before;
+    (void)sigemptyset(&held);
+    for (size_t i = 0; i < sizeof fatal / sizeof fatal[0]; i++) {
+        struct sigaction action;
+        if (sigaction(fatal[i], NULL, &action) == 0 && action.sa_handler != SIG_IGN) {
+            (void)sigaddset(&held, fatal[i]);
+        }
     }
+    (void)pthread_sigmask(SIG_BLOCK, &held, &before);
+    while (!way_has_ended(r)) {
+        const int number = sigtimedwait(&held, NULL, &pause);
+        if (number > 0) {
+            (void)stop(r);
+            (void)snprintf(r->failure, WAY_FAILURE, "interrupted");
+            (void)raise(number);
+        }
+    }
+    (void)pthread_sigmask(SIG_SETMASK, &before, NULL);
     return r->failure[0] == '\0';
 }
 

@@ -98,5 +98,10 @@ enum err setup_unseal(struct setup *x, struct apply *a)
     TRY(setup_make_directory(s, UNSEAL_STATE_DIRECTORY, 0700));
     TRY(unseal_store_renew(s, &renewal, &store));
     TRY(unseal_credential_delete(s, format_field(status, "co_password_stamp")));
-    return await_test(x, &store, true);
+    TRY(await_test(x, &store, true));
+    for (unsigned i = 0; i < ways.count; i++) {
+        cli_remark(s, "the way %s unseals this member%s", ways.way[i].name,
+                   ways.way[i].encrypt[0] == '\0' ? ", also away from its network" : "");
+    }
+    return ERR_OK;
 }

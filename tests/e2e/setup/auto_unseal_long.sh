@@ -31,7 +31,7 @@ t "the modes exclude each other" refused_text 2 "give only one of" admin m1 clus
 t "they cannot be sealed" refused_text 2 "only writes a log" admin m1 seal cluster unseal --unattended
 run_service
 t "a service without a key says so" logs "has no unseal key; to make one, run: ringkeep setup"
-t "the default way is set up" set_up m1 co
+t "the default way is set up, and named" refused_text 0 "the way systemd unseals this member, also away" set_up m1 co
 t "the check passes at once" result_is auto-unseal passed
 first=$(member_field m1 unseal_key)
 
@@ -52,11 +52,25 @@ t "endless output" pair "more than 16384 bytes" yes cat
 t "no output" pair "but no output" true cat
 t "a decryption with another result" pair "cannot decrypt a new unseal key: its output is not the key" "$DIR/kms a" "openssl rand -hex 32"
 t "a traced key is masked" pair 'key: [*]{64}' "cat >&2 && false" cat
+t "a dumped key is masked" pair 'key: [*]{96}' "sed 's/../&:/g' >&2 && false" cat
+t "a key in base64 is masked" pair 'key: [*]{43}=' "echo 9x/Qk+Zr0bT4/mW7Lp+Ya2Hs8Vd/Ne5Gc1Uf+Jo6RiA= >&2 && false" cat
+t "a cloud's reason is not, and outlasts a blank line" pair 'key: .AccessDeniedException' "(echo '(AccessDeniedException)' && echo ' ') >&2 && false" cat
+t "the shell gets the whole command" pair 'key: a ; b #c$' "'echo' 'a ; b #c' >&2; 'false'" cat
+t "quotes around a whole command are removed" pair 'key: whole$' '"echo whole >&2 && false"' cat
 t "a way that fails only in the service" pair "inside the sandbox of ringkeep-authorize.service, the way x cannot decrypt" \
     "$DIR/kms a" "test \$HOME != $state && $DIR/kms a -d"
 ways a
 t "a wrong CO password" refused 4 set_up m1 po
 t "a second setup at the same time" refused_text 3 "another command is making" eval "(flock 8 && set_up m1 co) 8<$state"
+has_ended() { ! ps -o stat= -p "${1:?}" | grep -v ^Z; } # an orphan stays a zombie until init reaps it
+interrupted() { # interrupted ARGUMENT...: SIGTERM ends the command, and the way a with it
+    rm -f a.pid && touch a.hangs
+    PATH=$here/tests/lib/fake_systemd:$PATH "$BUILD/ringkeep" --socket m1/ctl/admin.sock --pins $state/cores "$@" &
+    local pid=$!
+    wait_ok 20 "the way" test -s a.pid && kill $pid && rm a.hangs && wait $pid
+    is $? 143 && wait_ok 5 "its end" has_ended "$(<a.pid)"
+}
+t "an interrupted setup leaves no way running" interrupted setup --auto-unseal --co-pin-file "$(pin co)"
 t "none of that has changed the key" is "$(member_field m1 unseal_key)" "$first"
 t "the unproved way is a finding" comes_to_say "the way a fails: no key is stored for it"
 rm $conf
@@ -86,7 +100,7 @@ t "it has the one that works" has_metric 'ringkeep_unseal_way_up{way="c"} 1'
 t "it is a lapse" wait_ok 10 "the metric" has_metric 'ringkeep_protections_lapsed 1'
 rm b.down
 t "the hung way is ended" logs "the way a fails: no answer within 30 s"
-t "its process is gone" refused 1 kill -0 "$hung"
+t "its process is gone" wait_ok 10 "its end" has_ended "$hung"
 rm a.hangs
 t "the finding ends when the ways return" wait_ok 70 "a pass" result_is auto-unseal passed
 
