@@ -17,6 +17,7 @@ tolerations: []
 priorityClassName: ""
 podAnnotations: {}
 # On OpenShift, the start of the namespace's range of user ids. The pods use it and the next 11; 0 means the image's users.
+# It is the number before the slash in the namespace's annotation openshift.io/sa.scc.uid-range.
 # Never change it after the installation, because these users own the members' files.
 firstId: 0
 
@@ -24,10 +25,10 @@ firstId: 0
 setup:
   enabled: true
   createCluster: true # false: take over an existing or restored cluster; clients without a Secret get new keys
-  waitSeconds: 600 # for a member to start; this and `resources` also apply to the rollout Job
+  waitSeconds: 600 # for a member to start, also in the other Jobs
   policies: [] # HSM policies, such as [so_reset=1]
   keyGraceDays: null # days for which new keyrings keep a destroyed key; null leaves the cluster's setting, 7 at first
-  resources:
+  resources: # also for the other Jobs and the Deployment RELEASE-withdrawal
     requests: {cpu: 50m, memory: 32Mi}
     limits: {memory: 128Mi}
 
@@ -38,7 +39,11 @@ clients: {}
 
 members:
   count: 3
-  unseal: true # unseal with the stored CO password after all members were down
+  unseal: true # give each member an unseal key, with which it returns after all members were down
+  # Up to three ways to encrypt that key, such as {transit: {encrypt: COMMAND, decrypt: COMMAND}}. Without any, a secret in
+  # the Secret RELEASE-unseal encrypts it. The commands run in the members' image, which has curl, jq and openssl, and find
+  # your Secret RELEASE-unseal-files in /etc/ringkeep/unseal. Admit their servers in networkPolicy.memberEgress.
+  unsealWays: {}
   antiAffinity: required # one member per node; "preferred" suits a test cluster
   # A new pod counts as ready only after this time, so that cached DNS answers expire before the next one is replaced.
   settleSeconds: 35
@@ -52,6 +57,7 @@ members:
     backup: {size: 10Gi, storageClass: ""}
   # The requests add up to 256 MiB, which is enough for a small cluster. The core's CPU limit sets its worker count.
   # A daemon grows with the number of writes (docs/reference/ports-and-limits.md), so raise its request if you write often.
+  # Only `core` mounts the core's state and MTK. `admin` runs your commands, and its port 1796 accepts only the setup Job.
   resources:
     core:
       requests: {cpu: 250m, memory: 168Mi}
@@ -76,7 +82,8 @@ gateway:
   keyring: transit
   client: gateway # its name as a client; after `client revoke`, choose a new one
   tlsSecret: "" # a Secret with tls.crt and tls.key; by default, a self-signed certificate in RELEASE-gateway-tls
-  tokenReview: false # let the gateway check Kubernetes logins with its own service account; adds a ClusterRoleBinding
+  # The gateway checks a Kubernetes login with the token that the pod presents, and trusts the CAs of Kubernetes and of the system.
+  tokenReview: false # check with the gateway's own service account instead, which gets the cluster role system:auth-delegator
   # KMIP on port 5696, for `ringkeep app add NAME --kmip`. Add the password keyring-kmip first.
   kmip:
     enabled: false

@@ -6,6 +6,7 @@ import os
 import re
 import shutil
 import subprocess
+import threading
 import time
 from concurrent.futures import ThreadPoolExecutor
 
@@ -40,14 +41,21 @@ def share(path, group):
 
 
 def project(path, files, mode, group):
-    """Writes a Secret or ConfigMap volume: root's files behind symbolic links."""
-    (path / "..data").mkdir(parents=True)
+    """Writes or updates a Secret or ConfigMap volume: root's files behind symbolic links."""
+    version = path / f"..{time.monotonic_ns()}"
+    version.mkdir(parents=True)
     for name, content in files.items():
-        file = path / "..data" / name
+        file = version / name
         file.write_bytes(content)
         os.chown(file, 0, group)
         file.chmod(mode | 0o440)
+    (path / "..new").symlink_to(version.name)
+    (path / "..new").replace(path / "..data")
+    present = set(os.listdir(path)) - {"..data", version.name}
+    for name in files.keys() - present:
         (path / name).symlink_to(f"..data/{name}")
+    for name in present - files.keys():
+        (shutil.rmtree if name.startswith("..") else os.unlink)(path / name)
 
 
 class Pod:
@@ -59,6 +67,7 @@ class Pod:
         self.netns, self.address = node.network.attach()
         self.host = f"[{self.address}]" if IPV6 else self.address
         self.volumes, self.dns_names, self.may_exit = {}, [], self.spec.get("restartPolicy") == "Never"
+        self.followed = []
         for service, content in node.all("Service").items():
             if selects({"matchLabels": content["spec"]["selector"]}, self.labels):
                 own = service == self.owner.get("serviceName") and content["spec"]["publishNotReadyAddresses"]
@@ -83,11 +92,19 @@ class Pod:
                 path.chmod(0o2777)
             elif "secret" in volume:
                 project(path, self.secret_files(volume["secret"]), volume["secret"].get("defaultMode", 0o644), self.group)
+                if volume["secret"].get("optional"):
+                    self.followed.append((path, volume["secret"]))
             elif volume["configMap"]["name"] == "kube-root-ca.crt":  # Kubernetes puts it in every namespace
                 project(path, {"ca.crt": (WORK / "api.crt").read_bytes()}, 0o644, self.group)
             else:
                 texts = self.node.all("ConfigMap")[volume["configMap"]["name"]]["data"]
                 project(path, {key: text.encode() for key, text in texts.items()}, 0o644, self.group)
+
+    def follow_secrets(self):
+        for path, source in self.followed:
+            files = self.secret_files(source)
+            if files != {file.name: file.read_bytes() for file in (path / "..data").iterdir()}:
+                project(path, files, source.get("defaultMode", 0o644), self.group)
 
     def volume_options(self, container):
         for mount in container["volumeMounts"]:
@@ -156,11 +173,20 @@ class Pod:
 
 
 class Node:
-    def __init__(self, image):
+    def __init__(self, images):
         os.umask(0o022)
         self.network, self.objects, self.pods = Network(), [], {}
         self.store = SecretStore(NAMESPACE)
-        run(*PODMAN, "tag", run(*PODMAN, "load", "--quiet", "--input", WORK / "image.tar").stdout.split()[-1], image)
+        for archive, image in images.items():
+            run(*PODMAN, "tag", run(*PODMAN, "load", "--quiet", "--input", WORK / archive).stdout.split()[-1], image)
+        threading.Thread(target=self.follow_secrets, daemon=True).start()
+
+    def follow_secrets(self):
+        """A running pod sees its optional Secrets appear, change and disappear."""
+        while True:
+            for pod in list(self.pods.values()):
+                pod.follow_secrets()
+            time.sleep(1)
 
     def all(self, kind):
         return {o["metadata"]["name"]: o for o in self.objects if o["kind"] == kind}

@@ -17,6 +17,8 @@ from node import Node, wait
 REPO = Path(__file__).resolve().parents[2]
 CHART = REPO / "deploy/helm"
 MODULE = "/usr/lib/pkcs11/libringkeep-pkcs11.so"
+BY_KEY, BY_PASSWORD = "unsealed the member with its unseal key", "logged in with the stored CO password"
+OFFERED = "the members have the CO password"
 MEMBERS = ["hsm-0", "hsm-1", "hsm-2"]
 FIRST_ID = 1000680000
 IMPATIENT = {"enabled": False, "waitSeconds": 1}  # the rollout Job then waits for little more than members.settleSeconds
@@ -25,7 +27,8 @@ PASSWORDS = {key: os.urandom(15).hex() for key in ("so", "po", "co", "domain", "
 values = {"image": {"repository": "localhost/ringkeep"}, "ipv6": IPV6, "example": {"enabled": True}, "clients": {"gateway": ["example"]},
           "gateway": {"kmip": {"enabled": True}},
           "monitoring": {"podMonitors": True, "labels": {"team": "a"}, "rules": (REPO / "deploy/monitoring/alerts.yml").read_text()}}
-node = Node("localhost/ringkeep:" + (REPO / "VERSION").read_text().strip())
+RELEASE = (WORK / "released/VERSION").read_text().strip()
+node = Node({"image.tar": "localhost/ringkeep:" + (REPO / "VERSION").read_text().strip(), "released.tar": "localhost/ringkeep:" + RELEASE})
 controller = Controller(node, "hsm")
 pods, steps, kept = node.pods, [], {"revision": 0}
 
@@ -53,12 +56,20 @@ def start_job(component):
             node.create(component, job)
 
 
-def upgrade(**changes):
-    """Renders the next revision, and starts its setup Job."""
+def upgrade(chart=CHART, **changes):
+    """Renders the next revision, and starts its setup and unseal Jobs and its withdrawal pod."""
     values.update(changes)
     kept["revision"] += 1
-    node.objects = json.loads(render(values).stdout)
+    node.objects = json.loads(render(values, chart).stdout)
     start_job("setup")
+    if not node.store.files("hsm-passwords"):  # the other pods would wait for the setup Job's Secrets
+        return
+    start_job("unseal")
+    withdrawal = node.all("Deployment").get("hsm-withdrawal")
+    if "withdrawal" in pods and (not withdrawal or withdrawal["spec"] != pods["withdrawal"].owner):
+        node.delete("withdrawal")
+    if withdrawal and "withdrawal" not in pods:
+        node.create("withdrawal", withdrawal)
 
 
 def roll_out(code=0, pattern="all members are up to date"):
@@ -75,11 +86,11 @@ def roll_out(code=0, pattern="all members are up to date"):
     return controller.replaced
 
 
-def job_ends(code=0, pattern="the cluster is ready"):
-    wait("the Job ends", lambda: not pods["setup"].states()[0]["Running"])
-    log = pods["setup"].log("setup")
+def job_ends(code=0, pattern="the cluster is ready", job="setup"):
+    wait("the Job ends", lambda: not pods[job].states()[0]["Running"])
+    log = pods[job].log(job)
     contains(log, pattern)
-    assert pods["setup"].states()[0]["ExitCode"] == code, log
+    assert pods[job].states()[0]["ExitCode"] == code, log
     assert not any(password in log for password in PASSWORDS.values())
 
 
@@ -97,6 +108,40 @@ def healthy():
     for name in MEMBERS:
         pods[name].wait_ready()
     wait("status --check", lambda: admin("status", "--check", check=False).returncode == 0)
+
+
+def status(member):
+    return json.loads(admin("--json", "status", member=member, check=False).stdout or "{}")
+
+
+def unseal_logs():
+    return "".join(pods[name].log("unseal") for name in MEMBERS)
+
+
+def holders_of_passwords():
+    """The members that have an officer's password in any of their volumes."""
+    officers = "\n".join(PASSWORDS[role] for role in ("so", "po", "co"))
+    return [name for name in MEMBERS if run("grep", "-rqsFf", "-", *pods[name].volumes.values(), text=officers, check=False).returncode == 0]
+
+
+def converted():
+    """Waits until the password is withdrawn, and returns the ids of the members' unseal keys."""
+    job_ends(pattern="unseal key", job="unseal")
+    wait("the withdrawal", lambda: not node.store.files("hsm-unseal-password") and not holders_of_passwords())
+    keys = {contains(status(name)["unseal_key"], r"^\w+$")[0] for name in MEMBERS}
+    assert len(keys) == len(MEMBERS)
+    return keys
+
+
+def power_failure():
+    node.delete(*MEMBERS, kill=True)
+    start(*MEMBERS)
+
+
+def unsealed_by(message):
+    for name in MEMBERS:
+        pods[name].wait_ready()
+    wait(message, lambda: message in unseal_logs())
 
 
 def example_signs():
@@ -154,7 +199,7 @@ def variants():
         assert ("5696" in json.dumps(node.objects)) == (more is values)
         assert all(len(o["metadata"]["name"]) <= 63 for o in node.objects if "namespace" in o["metadata"])
         for deployment in node.all("Deployment").values():
-            assert ("login.state.slots" in json.dumps(deployment)) == ("setup" not in more)
+            assert ("login.state.slots" in json.dumps(deployment)) == ("setup" not in more and "withdrawal" not in deployment["metadata"]["name"])
         labels = [o["spec"]["template"]["metadata"]["labels"] for o in node.objects if "template" in o.get("spec", {})]
         for selector in re.findall(r'\{"matchLabels": \{"app.*?\}\}', json.dumps([o for o in node.objects if o["kind"] != "NetworkPolicy"])):
             assert sum(selects(json.loads(selector), own) for own in labels) == 1, selector
@@ -162,10 +207,10 @@ def variants():
 
 @step
 def platforms():
-    """Argo CD runs both Jobs at each sync, and all ids fit an OpenShift namespace, whose DNS the members may reach"""
+    """Argo CD runs every Job at each sync, and all ids fit an OpenShift namespace, whose DNS the members may reach"""
     text = render({**values, "firstId": FIRST_ID}).stdout
     node.objects = json.loads(text)
-    assert [job["metadata"]["annotations"]["argocd.argoproj.io/hook"] for job in node.all("Job").values()] == ["Sync"] * 2
+    assert [job["metadata"]["annotations"]["argocd.argoproj.io/hook"] for job in node.all("Job").values()] == ["Sync"] * 3
     assert set(re.findall(r'"fsGroup":(\w+)', text)) == {str(FIRST_ID)}
     assert {int(user) - FIRST_ID for user in re.findall(r'"runAs(?:User|Group)":(\w+)', text)} == {1, 2, 3, 4, 11}
     assert any({"port": 5353, "protocol": "UDP"} in rule["ports"] for rule in node.all("NetworkPolicy")["hsm-members"]["spec"]["egress"])
@@ -178,6 +223,8 @@ def mistakes():
                           ({"clients": {"Web 1": []}}, "Web 1"), ({"keyrings": {"lone": {}}}, "no client uses"),
                           ({"gateway": {"kmip": {"address": "a b"}}}, "address"),
                           ({"gateway": {**values["gateway"], "config": "[kmip]"}}, "remove one of them"),
+                          ({"members": {"unsealWays": {"kms": {"encrypt": "a"}}}}, "decrypt"),
+                          ({"members": {"unsealWays": {"kms": {"encrypt": "a\nb", "decrypt": "c"}}}}, "encrypt"),
                           ({"tolerations": [{"kye": "a"}]}, "unknown field")):
         contains(render({**values, **more}, check=False).stderr, message)
     helpers = shutil.copytree(CHART, WORK / "chart") / "templates/_helpers.tpl"
@@ -204,6 +251,13 @@ def install():
     start("hsm-1", "hsm-2")
     assert not roll_out()
     job_ends()
+
+
+@step
+def unseal_keys():
+    """each member makes an unseal key, and then loses the CO password"""
+    job_ends(pattern=OFFERED, job="unseal")
+    kept["keys"] = converted()
 
 
 @step
@@ -302,10 +356,12 @@ def admin_port():
 
 @step
 def upgrade_without_a_member():
-    """an upgrade replaces no pod while another is down"""
+    """an upgrade replaces no pod while another is down, and hands out no password"""
     node.delete("hsm-0", kill=True)
     upgrade(backup={"keep": 9}, setup=IMPATIENT)
     assert not roll_out(1, "error: hsm-2 is not replaced while hsm-0 is absent")
+    job_ends(1, "cannot ask hsm-0 for its unseal key", job="unseal")
+    assert not node.store.files("hsm-unseal-password")
     transit("encrypt/written-without-a-member", plaintext="aGk=")
     start("hsm-0")
     healthy()
@@ -342,19 +398,22 @@ def rolling_upgrade():
         job_ends()
     contains(admin("client", "keyrings", "web").stdout, "payments")
     assert "client.crt" in node.store.files("hsm-client-web")
+    job_ends(pattern="every member has its unseal key", job="unseal")
+    assert converted() == kept["keys"]
     healthy()
     gateway_decrypts()
 
 
 @step
 def isolation():
-    """after fsGroup, the daemon sees neither the core's files and processes nor the CO password"""
+    """after fsGroup, the daemon sees neither the core's files and processes nor the unseal key and its secret"""
     def visible(container):
         return pods["hsm-0"].exec(container, "sh", "-c", "cat /proc/[0-9]*/comm; find / -path /proc -prune -o -path /sys -prune -o "
                                   "-path /usr -prune -o -type f -readable -print; cat /proc/[0-9]*/cmdline", check=False).stdout
     daemon = visible("daemon")
     contains(daemon, "member.key")
-    for container, pattern in ("core", r"/mtk\n"), ("core", r"/state\.[01]\n"), ("core", "ringkeep-hsm"), ("unseal", r"/co\n"), ("unseal", r"/cores\n"):
+    for container, pattern in (("core", r"/mtk\n"), ("core", r"/state\.[01]\n"), ("core", "ringkeep-hsm"),
+                               ("unseal", r"/cores\n"), ("unseal", r"/secret\n"), ("unseal", "/unseal-key-")):
         contains(visible(container), pattern)
         assert not re.search(pattern, daemon), pattern
 
@@ -366,7 +425,7 @@ def full_restart():
     assert sign() != "0x0"
     start(*MEMBERS)
     healthy()
-    contains("".join(pods[name].log("unseal") for name in MEMBERS), "logged in with the stored CO password")
+    unsealed_by(BY_KEY)
     wait("the application signs", lambda: sign() == "0x0")
     example_signs()
     gateway_decrypts()
@@ -402,6 +461,7 @@ def lost_volume():
         admin("member", "delete", "hsm-0", member="hsm-1", role="po")
         upgrade()
         job_ends()
+        converted()
         healthy()
     example_signs()
 
@@ -431,11 +491,14 @@ def lost_majority():
     upgrade(members={}, setup={"enabled": False})
     node.delete("hsm-0")
     start(*MEMBERS)
+    wait("the refusal of the unseal key", lambda: "only the CO can unseal" in pods["hsm-0"].log("unseal"))
+    admin("cluster", "unseal", role="co")
     pods["hsm-0"].wait_ready()
     for name in MEMBERS[1:]:
         admin("member", "delete", name, role="po")
     upgrade(setup={})
     job_ends()
+    converted()
     healthy()
     restart_clients()
 
@@ -445,6 +508,7 @@ def restore(backup):
     for name, text in ("share", kept["share"]), ("so", PASSWORDS["so"]):
         pods["hsm-0"].exec("admin", "sh", "-c", f"umask 077; cat >/tmp/{name}", text=text)
     admin("backup", "restore", backup, "--share", "/tmp/share", "--so-pin-file", "/tmp/so", role="co")
+    pods["hsm-0"].exec("admin", "rm", "/tmp/share", "/tmp/so")
 
 
 @step
@@ -461,6 +525,7 @@ def lost_cluster():
     del node.store.secrets["hsm-setup"]["data"]["cores"]
     upgrade()
     job_ends()
+    converted()
     healthy()
     restart_clients()
 
@@ -503,6 +568,88 @@ def lost_client_secret():
 def uninstall():
     """every pod stops on SIGTERM, and none has run out of memory"""
     node.delete("example", "gateway")
+    node.delete(*pods)
+
+
+@step
+def released_chart():
+    """a held cluster of the last release's chart is upgraded, and still unseals with the password"""
+    for volume in (path for kind in ("data", "mtk", "backup") for path in WORK.glob(f"{kind}-hsm-*")):
+        shutil.rmtree(volume)
+    node.store.enter("released")
+    node.store.put("hsm-passwords", PASSWORDS)
+    kept["revision"] = 0
+    values.clear()
+    upgrade(WORK / "released/deploy/helm", image={"repository": "localhost/ringkeep"}, ipv6=IPV6)
+    start(*MEMBERS)
+    job_ends()
+    admin("cluster", "hold", role="po")
+    upgrade()
+    assert roll_out() == MEMBERS[::-1]
+    job_ends()
+    job_ends(pattern=OFFERED, job="unseal")
+    power_failure()
+    unsealed_by(BY_PASSWORD)
+    contains(pods["withdrawal"].log("withdrawal"), "waiting: hsm-0 reports no working unseal key")
+    assert holders_of_passwords() == MEMBERS
+
+
+def restart_with(tag):
+    upgrade(image={**values["image"], "tag": tag}, setup={"enabled": False})
+    job_ends(pattern=OFFERED, job="unseal")
+    power_failure()
+    unsealed_by(BY_PASSWORD)
+
+
+@step
+def rollback():
+    """after a rollback by image.tag, the members unseal after a full restart"""
+    restart_with(RELEASE)
+    contains(admin("--version").stdout, re.escape(RELEASE))
+
+
+@step
+def conversion():
+    """`cluster finalize` alone converts the running members, and the password is withdrawn"""
+    restart_with("")
+    wait("the version rises", lambda: admin("cluster", "finalize", role="po", check=False).returncode == 0)
+    kept["keys"] = converted()
+    power_failure()
+    unsealed_by(BY_KEY)
+
+
+@step
+def volumes_alone():
+    """without the chart's secret, the volumes unseal no member, and status says why"""
+    original = node.store.secrets["hsm-unseal"]
+    node.store.put("hsm-unseal", {"unseal.conf": node.store.files("hsm-unseal")["unseal.conf"].decode(), "secret": "another secret"})
+    power_failure()
+    for name in MEMBERS:
+        wait(f"{name} names the way", lambda member=name: "secret-" in admin("status", member=member, check=False).stdout)
+    assert {status(name)["state"] for name in MEMBERS} == {"sealed"}
+    node.store.secrets["hsm-unseal"] = original
+    unsealed_by(BY_KEY)
+
+
+@step
+def other_ways():
+    """other ways replace the keys without a restart, and so does a new secret after a key was removed"""
+    cipher = "openssl enc -aes-256-ctr -pbkdf2 -pass 'file:/etc/ringkeep/unseal/own'"
+    node.store.put("hsm-unseal-files", {"own": os.urandom(32).hex()})
+    upgrade(members={"unsealWays": {"own": {"encrypt": f"{cipher} | base64\n", "decrypt": f"base64 -d | {cipher} -d"}}})
+    assert node.all("StatefulSet")["hsm"]["spec"]["template"] == pods["hsm-0"].owner["template"]
+    keys = converted()
+    assert not keys & kept["keys"]
+    power_failure()
+    unsealed_by(BY_KEY)
+    admin("cluster", "remove-unseal-key")
+    wait("the finding", lambda: "does not have the unseal key" in admin("status", check=False).stdout)
+    upgrade()
+    job_ends(1, "the unseal key of hsm-0 fails", job="unseal")
+    assert not node.store.files("hsm-unseal-password")
+    del node.store.secrets["hsm-unseal"]
+    upgrade(members={})
+    assert not converted() & keys
     node.delete(*pods)
 
 

@@ -24,7 +24,7 @@ class Handler(BaseHTTPRequestHandler):
         self.end_headers()
         self.wfile.write(data)
 
-    do_GET = do_POST = do_PUT = answer
+    do_DELETE = do_GET = do_POST = do_PUT = answer
 
 
 class SecretStore(socketserver.TCPServer):
@@ -33,7 +33,8 @@ class SecretStore(socketserver.TCPServer):
     def __init__(self, namespace):
         super().__init__((NODE, 443), Handler)
         self.enter(namespace)
-        self.routes = {("get", "", "secrets"): self.read, ("create", "", "secrets"): self.write, ("update", "", "secrets"): self.write}
+        self.routes = {("get", "", "secrets"): self.read, ("create", "", "secrets"): self.write, ("update", "", "secrets"): self.write,
+                       ("delete", "", "secrets"): self.delete}
         run("openssl", "req", "-x509", "-newkey", "ed25519", "-nodes", "-subj", "/CN=mock", "-addext", f"subjectAltName=IP:{NODE}",
             "-keyout", WORK / "api.key", "-out", WORK / "api.crt")
         context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
@@ -54,7 +55,7 @@ class SecretStore(socketserver.TCPServer):
     def decide(self, method, path, authorization, body):
         group, namespace, resource, name, part, query = re.fullmatch(
             r"/(?:api|apis/(\w+))/v1/namespaces/([^/]+)/(\w+)(?:/([^/?]+)(/\w+)?)?(?:\?(.*))?", path).groups("")
-        verb = {"GET": "get" if name else "list", "POST": "create", "PUT": "update"}[method]
+        verb = {"GET": "get" if name else "list", "POST": "create", "PUT": "update", "DELETE": "delete"}[method]
         if namespace != self.namespace or not any(
                 group in rule["apiGroups"] and resource + part in rule["resources"] and verb in rule["verbs"]
                 and name in rule.get("resourceNames", [name]) for rule in self.rules.get(authorization, [])):
@@ -71,8 +72,17 @@ class SecretStore(socketserver.TCPServer):
         if new["name"] in self.secrets and new.get("resourceVersion") != self.secrets[new["name"]]["metadata"]["resourceVersion"]:
             return 409, "conflict"
         new["resourceVersion"] = str(int(new.get("resourceVersion", 0)) + 1)
+        new.setdefault("uid", os.urandom(8).hex())
         self.secrets[new["name"]] = body
         return 200 if name else 201, body
+
+    def delete(self, name, body):
+        if name not in self.secrets:
+            return 404, "not found"
+        if not body["preconditions"].items() <= self.secrets[name]["metadata"].items():
+            return 409, "conflict"
+        del self.secrets[name]
+        return 200, {}
 
     def files(self, name):
         return {key: base64.b64decode(value) for key, value in self.secrets.get(name, {"data": {}})["data"].items()}

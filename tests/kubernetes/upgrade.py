@@ -72,13 +72,17 @@ class Upgrade(unittest.TestCase):
 
     def test_a_held_cluster_gets_the_old_image_with_its_old_settings(self):
         def settings(objects):
-            return sorted((name, text) for o in objects.values() for name, text in o.get("data", {}).items() if not name.endswith(".sh"))
+            return sorted((name, text) for o in objects.values() for name, text in o.get("data", {}).items() if name.endswith(".conf"))
         back = render(CHART, 3, image={**VALUES["image"], "tag": RELEASE})
         self.assertEqual(settings(back), settings(self.old))
-        for container in self.old[SET]["spec"]["template"]["spec"]["containers"]:  # 1.0.0 has both names of this command
-            if container["name"] == "unseal":
-                container["command"][2] = "unseal"
-        self.assertEqual(back[SET]["spec"]["template"]["spec"], self.old[SET]["spec"]["template"]["spec"])
+        old, new = (objects[SET]["spec"]["template"]["spec"] for objects in (self.old, back))
+        old["containers"][-1]["command"][2] = "unseal"  # 1.0.0 has both names of this command
+        for pod in old, new:  # what unsealing has gained, which the step `rollback` of scenario.py runs with the old image
+            pod["volumes"] = [v for v in pod["volumes"] if not re.match("unseal|password", v["name"])]
+            for container in pod["containers"]:
+                container["env"] = [e for e in container["env"] if e["name"] != "RINGKEEP_UNSEAL_CONF"]
+                container["volumeMounts"] = [m for m in container["volumeMounts"] if not re.match("unseal|password", m["name"])]
+        self.assertEqual(new, old)
         metrics = output("git", "-C", REPO, "show", f"{RELEASED}:appliance/monitoring/metric.def").decode()
         for metric in re.findall(r"ringkeep_\w+", (CHART / "scripts/rollout.sh").read_text()):
             self.assertIn(f"VALUE({metric},", metrics)

@@ -10,7 +10,6 @@ cd /tmp
 . /config/api.sh
 STABLE_SECONDS=15 # members take this long to notice a blocked port
 POLL_SECONDS=3
-echo "Authorization: Bearer $(</monitoring/token)" >scrape-headers
 
 get() { # API RESOURCE
     local status
@@ -34,11 +33,6 @@ read_pods() {
                 if .metadata.labels["controller-revision-hash"] == $set.status.updateRevision then "new" else "old" end,
                 .metadata.uid]
           end | join(" ")' response >pods
-}
-
-scrape() { # POD
-    curl -fsS --noproxy '*' --max-time 10 --cacert /monitoring/tls.crt -H @scrape-headers \
-        --connect-to "::$1.${DOMAIN:?}:" "https://$RELEASE-members:9410/metrics"
 }
 
 # Prints the first pod that is not ready, apart from this one.

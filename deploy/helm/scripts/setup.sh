@@ -2,7 +2,6 @@
 # SPDX-License-Identifier: Apache-2.0
 # The setup Job. It generates the keys that the pods need, runs `ringkeep apply`, and saves each client's files in a
 # Secret. A key is saved before it is used and is never replaced, so the Job may be interrupted and repeated.
-# The directory /tmp/NAME mirrors the Secret $RELEASE-NAME.
 set -euo pipefail
 shopt -s inherit_errexit
 umask 077
@@ -11,34 +10,6 @@ APPLY_ATTEMPTS=5
 CERTIFICATE_DAYS=7300 # each is pinned by its peers; to replace one, delete its Secret
 # shellcheck source=deploy/helm/scripts/api.sh
 . /config/api.sh
-refused() { fail "cannot $1 the Secret $RELEASE-$2: $(jq -r .message response); correct that"; }
-
-load() {
-    local status key
-    mkdir "$1"
-    status=$(request GET api/v1 "secrets/${RELEASE:?}-$1")
-    [ "$status" != 404 ] || return 0
-    [ "$status" = 200 ] || refused read "$1"
-    mv response "$1.json"
-    for key in $(jq -r '.data // {} | keys[]' "$1.json"); do
-        jq -r --arg key "$key" '.data[$key]' "$1.json" | base64 -d >"$1/$key"
-    done
-}
-
-# The update carries the resourceVersion that was read, so it fails if someone else has changed the Secret.
-save() {
-    local target=(PUT api/v1 "secrets/$RELEASE-$1") status file
-    if [ ! -f "$1.json" ]; then
-        target=(POST api/v1 secrets)
-        jq -n --arg name "$RELEASE-$1" '{apiVersion: "v1", kind: "Secret", metadata: {name: $name,
-            labels: {"app.kubernetes.io/created-by": (env.RELEASE + "-setup")}}}' >"$1.json"
-    fi
-    for file in "$1"/*; do printf '{"data": {"%s": "%s"}}' "${file##*/}" "$(base64 -w0 "$file")"; done |
-        jq -s 'reduce .[] as $part ({}; . * $part)' "$1.json" - >body
-    status=$(request "${target[@]}" --data-binary @body)
-    [[ $status == 20[01] ]] || refused write "$1"
-    mv response "$1.json"
-}
 
 certify() { # certify SECRET ALTERNATIVE-NAMES [OPTION ..]
     load "$1"

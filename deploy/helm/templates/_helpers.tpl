@@ -84,6 +84,15 @@ securityContext:
       {{- end }}
 {{- end }}
 
+{{/* The volume `monitoring`, with which a script reads the members' metrics. */}}
+{{- define "ringkeep.scrapeVolume" -}}
+- name: monitoring
+  secret:
+    secretName: {{ .Release.Name }}-monitoring
+    defaultMode: 288 # 0440
+    items: [{key: token, path: token}, {key: tls.crt, path: tls.crt}]
+{{- end }}
+
 {{- define "ringkeep.budget" -}}
 apiVersion: policy/v1
 kind: PodDisruptionBudget

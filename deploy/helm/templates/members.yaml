@@ -114,6 +114,9 @@ spec:
             - {name: config, mountPath: /etc/ringkeep, readOnly: true}
             - {name: monitoring, mountPath: /monitoring, readOnly: true}
             - {name: daemon-tmp, mountPath: /tmp}
+            {{- if $members.unseal }}
+            - {name: unseal-report, mountPath: /run/ringkeep-authorize, readOnly: true}
+            {{- end }}
         # People type their passwords here, where the daemon cannot see them. The setup Job connects with mutual TLS.
         - name: admin
           {{- include "ringkeep.container" (list . 990) | nindent 10 }}
@@ -134,14 +137,19 @@ spec:
         {{- if $members.unseal }}
         - name: unseal
           {{- include "ringkeep.container" (list . 990) | nindent 10 }}
+          # After a rollback by image.tag, 1.0.0 runs this command too. It ignores the variable, and uses the password.
           command: [ringkeep, cluster, unseal, --watch, --co-pin-file, /password/co]
           env:
             - {name: HOME, value: /pins}
+            - {name: RINGKEEP_UNSEAL_CONF, value: /unseal/unseal.conf}
           resources: {{ toJson $members.resources.unseal }}
           volumeMounts:
             - {name: data, subPath: pins, mountPath: /pins}
             - {name: socket, mountPath: /run/ringkeep, readOnly: true}
-            - {name: password, mountPath: /password, readOnly: true}
+            - {name: unseal-report, mountPath: /run/ringkeep-authorize}
+            - {name: unseal, mountPath: /unseal, readOnly: true}
+            - {name: unseal-files, mountPath: /etc/ringkeep/unseal, readOnly: true}
+            - {name: unseal-password, mountPath: /password, readOnly: true}
         {{- end }}
       volumes:
         {{- range list "link" "socket" "daemon-tmp" "admin-tmp" }}
@@ -154,10 +162,9 @@ spec:
           secret: {secretName: {{ $.Release.Name }}-{{ . }}, defaultMode: 288} # 0440
         {{- end }}
         {{- if $members.unseal }}
-        - name: password # optional, so that a member still starts and unseals from its peers
-          secret:
-            secretName: {{ include "ringkeep.passwords" . }}
-            defaultMode: 288
-            optional: true
-            items: [{key: co, path: co}]
+        - {name: unseal-report, emptyDir: {}}
+        {{- range list "unseal" "unseal-files" "unseal-password" }}
+        - name: {{ . }} # optional, so that a member still starts and unseals from its peers
+          secret: {secretName: {{ $.Release.Name }}-{{ . }}, defaultMode: 288, optional: true}
+        {{- end }}
         {{- end }}

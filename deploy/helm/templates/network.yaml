@@ -21,8 +21,10 @@ spec:
             matchLabels: {{- include "ringkeep.selector" (list . "setup") | nindent 14 }}
     - ports: [{port: 9410}]
       from:
+        {{- range list "rollout" "unseal" "withdrawal" }}
         - podSelector:
-            matchLabels: {{- include "ringkeep.selector" (list . "rollout") | nindent 14 }}
+            matchLabels: {{- include "ringkeep.selector" (list $ .) | nindent 14 }}
+        {{- end }}
     {{- with $policy.scrapers }}
     - ports: [{port: 9410}]
       from: {{ toJson . }}

@@ -53,11 +53,7 @@ rules:
       volumes:
         - name: config
           configMap: {name: {{ .Release.Name }}-{{ index $run 1 }}}
-        - name: monitoring
-          secret:
-            secretName: {{ .Release.Name }}-monitoring
-            defaultMode: 288 # 0440
-            items: [{key: token, path: token}, {key: tls.crt, path: tls.crt}]
+        {{- include "ringkeep.scrapeVolume" . | nindent 8 }}
         - name: tmp
           emptyDir: {medium: Memory, sizeLimit: 32Mi}
 {{- end }}
