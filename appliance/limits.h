@@ -31,11 +31,12 @@
 #define LIMIT_FIND_ROWS 64u                    /* rows in one FIND reply */
 #define LIMIT_CATALOGUE (256u * 1024u * 1024u) /* bytes in a member's attribute cache */
 #define LIMIT_LOGIN_WAITING 256u               /* queued logins per member */
-#define LIMIT_LOGIN_ROUNDS 32u    /* keyring roles whose passwords are checked at once */
-#define LIMIT_LOGIN_ROUND_MS 500u /* how long queued logins may share a reservation */
-#define LIMIT_LOGIN_KEPT 256u     /* reservations kept between logins, per member */
-#define LIMIT_FIND_IN_FLIGHT 32u  /* concurrent core calls for the attributes of one FIND */
-#define LIMIT_FIND_SCAN 2048u     /* rows scanned per loop iteration */
+#define LIMIT_LOGIN_ROUNDS 32u      /* keyring roles whose passwords are checked at once */
+#define LIMIT_LOGIN_FAST_ROUNDS 16u /* further ones whose passwords need no slow hash */
+#define LIMIT_LOGIN_ROUND_MS 500u   /* how long queued logins may share a reservation */
+#define LIMIT_LOGIN_KEPT 256u       /* reservations kept between logins, per member */
+#define LIMIT_FIND_IN_FLIGHT 32u    /* concurrent core calls for the attributes of one FIND */
+#define LIMIT_FIND_SCAN 2048u       /* rows scanned per loop iteration */
 
 /* Clients whose protocol version is too old (appliance/state/refused_clients.h) */
 #define LIMIT_REFUSED_CLIENTS 64u        /* that a member remembers */

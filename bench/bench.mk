@@ -46,6 +46,7 @@ bench-servers:
 	@$(MAKE) -s -j$$(nproc) programs $(BUILD)/ringkeep-bench-fleet $(BUILD)/ringkeep-bench-p11 $(QUICK_CORE)
 	@bench/nginx.sh
 	@bench/fleet.sh
+	@bench/app_signature.sh
 	@bench/processes.sh
 bench-audit:
 	@deploy/install.sh build run bench

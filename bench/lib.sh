@@ -46,6 +46,11 @@ cluster_up() { # has three members, unless CLUSTER_SIZE is set
     rm -f "$DIR.log"
 }
 
+add_application() { # NAME [OPTION...]: its directory is $DIR/NAME
+    admin m1 app add "$@" --out "$DIR/$1" --officer-file "$DIR/$1.officer.pin" --po-pin-file "$DIR/secrets/po.pin" \
+        --co-pin-file "$DIR/secrets/co.pin" </dev/null >"$DIR/add.out" 2>&1 || fail "$(tail -n 3 "$DIR/add.out")"
+}
+
 # The pids of the members' daemons, and of their key managers and workers: "1,2,3".
 daemon_pids() { for m in $(members); do daemon_pid "$m"; done | paste -sd, -; }
 core_pids() {

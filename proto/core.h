@@ -145,6 +145,14 @@ enum keymgr_zeroize { KEYMGR_ZEROIZE = 0, KEYMGR_FACTORY_RESET = 1 };
 #define KEYMGR_END_SESSIONS 0x100u
 /* A flag in PASSWORD's number: according to the daemon, the keyring holds no objects. */
 #define KEYMGR_EMPTY 0x400u
+/* A flag in the number of each operation that core_sets_password names: the cluster can store a
+ * fast row (COMMAND_WITH_FAST_ROWS). The password's form decides whether it gets one. */
+#define KEYMGR_FAST_ROWS 0x4000u
+static inline bool core_sets_password(unsigned command)
+{
+    return command == CORE_KEYRING_CREATE || command == CORE_KEYRING_ROLE_SET ||
+           command == CORE_PASSWORD || command == CORE_PASSWORD_ROTATE;
+}
 /* Flags in the number that PASSWORD returns. CORE_ACTIVE: the KRCO has chosen a password.
  * CORE_KEY_RENEW: the keyring got a new key, which ends all logins to it. */
 #define CORE_ACTIVE 1u

@@ -8,9 +8,6 @@
 #include "base/bytes.h"
 #include "base/limits.h"
 
-/* A generated password has these in hex; OpenSSL's engine, libp11, reads at most 31 characters. */
-#define PASSWORD_RANDOM_BYTES 15u
-
 /* Removes a byte order mark and trailing line endings, and converts UTF-16 with a mark to UTF-8.
  * Returns the size, or 0 if the result is empty or exceeds LIMIT_PASSWORD bytes. */
 size_t password_text(struct bytes given, uint8_t out[LIMIT_PASSWORD]);

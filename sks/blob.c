@@ -192,7 +192,8 @@ enum err blob_record_parse(struct bytes record, unsigned kind, struct blob_recor
     h.epoch = read_u64(&r);
     h.len = read_u32(&r);
     h.rotations.old = read_u8(&r);
-    read_zeros(&r, 3);
+    h.fast = read_u8(&r);
+    read_zeros(&r, 2);
     read_bytes(&r, h.nonce, sizeof h.nonce);
     for (unsigned i = 0; i < BLOB_ROLES; i++) {
         h.rotations.count[i] = read_u16(&r);
@@ -201,7 +202,7 @@ enum err blob_record_parse(struct bytes record, unsigned kind, struct blob_recor
         REQUIRE(kind == BLOB_RECORD && h.has_annex && h.rotations.old >> BLOB_ROLES == 0,
                 ERR_MALFORMED);
     }
-    if (r.bad || h.version == 0) {
+    if (r.bad || h.version == 0 || (h.fast != 0 && kind != BLOB_RECORD)) {
         return ERR_MALFORMED;
     }
     if ((uint64_t)BLOB_RECORD_HEADER + h.len + BLOB_TAG != record.size) {
@@ -222,11 +223,18 @@ void blob_record_header_write(const struct blob_record_header *h, uint8_t out[BL
     write_u64(&w, h->epoch);
     write_u32(&w, h->len);
     write_u8(&w, h->rotations.old);
-    write_zeros(&w, 3);
+    write_u8(&w, h->fast);
+    write_zeros(&w, 2);
     write_bytes(&w, h->nonce, sizeof h->nonce);
     for (unsigned i = 0; i < BLOB_ROLES; i++) {
         write_u16(&w, h->rotations.count[i]);
     }
+}
+
+bool blob_record_is_fast(const struct blob_record_header *h, unsigned i)
+{
+    const unsigned slow_old = h->rotations.old & ~((unsigned)h->fast >> BLOB_ROLES);
+    return ((h->fast & ~slow_old) >> i & 1u) != 0;
 }
 
 bool blob_record_accepts(uint64_t stored_version,

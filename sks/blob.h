@@ -101,7 +101,10 @@ struct blob_record_header {
     uint32_t len; /* size of the sealed body, without its tag */
     uint8_t nonce[24];
     struct blob_rotations rotations;
+    uint8_t fast; /* bit i: role i has a fast row; bit BLOB_ROLES + i: its old password has */
 };
+/* Whether every working password of role i has a fast row. */
+bool blob_record_is_fast(const struct blob_record_header *h, unsigned i);
 enum err blob_record_parse(struct bytes record,
                            unsigned kind,
                            struct blob_record_header *out) MUST_USE;

@@ -180,6 +180,21 @@ static enum err check_own(const struct record *r, struct bytes body)
     return decode_body(body, r->annex.size > 0, &back);
 }
 
+/* The header's summary of the fast rows, for the daemon and the store. */
+static uint8_t fast_rows(const struct record *r)
+{
+    unsigned bits = 0;
+    struct record_row old;
+    for (unsigned i = 0; i < BLOB_ROLES; i++) {
+        const struct record_row *row = record_row_of(r, RECORD_KRSO + i);
+        bits |= (unsigned)(row != NULL && row->fast) << i;
+        bits |= (unsigned)(rotation_old_row(r, RECORD_KRSO + i, &old) && old.fast)
+                << (BLOB_ROLES + i);
+    }
+    bytes_wipe(&old, sizeof old);
+    return (uint8_t)bits;
+}
+
 static bool counts_fit(const struct record *r)
 {
     return r->policy_count <= RECORD_POLICIES && r->share_count <= SMK_SHARES &&
@@ -208,6 +223,7 @@ enum err record_seal_with(struct record *r,
     memcpy(h.nonce, nonce, CRYPT_NONCE);
     h.has_annex = r->annex.size > 0;
     h.rotations = rotation_summary(r);
+    h.fast = fast_rows(r);
     h.len = (uint32_t)encode_body(r, body);
     enum err e = check_own(r, bytes_of(body, h.len));
     if (e == ERR_OK) {

@@ -7,7 +7,8 @@
  * No I/O or clock.
  *
  * scrypt takes from 0.12 s and 32 MiB (logN 15) to 0.44 s and 128 MiB (logN 17), so run
- * record_derive on a scrypt thread. Everything else is fast and may run on any thread. */
+ * record_derive on a scrypt thread, unless the row is fast. Everything else may run on any
+ * thread. */
 #ifndef RINGKEEP_SKS_RECORD_H
 #define RINGKEEP_SKS_RECORD_H
 
@@ -39,6 +40,7 @@ struct record_row {
     uint8_t flags; /* enum record_row_flag */
     uint8_t log_n;
     uint8_t max_fail; /* limit of failed logins; at least 1 */
+    bool fast;        /* its password is a generated one, and log_n only delays a wrong one */
     uint64_t changed_at;
     uint8_t salt[32];
     uint8_t check[16];
@@ -121,9 +123,9 @@ void record_share_remove(struct record *r, unsigned i);
 void record_row_encode(const struct record_row *row, uint8_t out[RECORD_ROW]);
 enum err record_row_decode(const uint8_t in[RECORD_ROW], struct record_row *out) MUST_USE;
 
-/* dk = scrypt(password, salt||owner_id||role, 2^logN, 8, 1, 64). ERR_PIN_LENGTH unless the password
- * has 1..255 bytes and does not end in a zero byte. owner_id is the keyring id, the cluster id (PO,
- * CO) or the core id (HSM SO, Auditor). The caller wipes dk. */
+/* dk = scrypt(password, salt||owner_id||role, 2^logN, 8, 1, 64), or HKDF for a fast row.
+ * ERR_PIN_LENGTH unless the password has 1..255 bytes and does not end in a zero byte. owner_id is
+ * the keyring id, the cluster id (PO, CO) or the core id (HSM SO, Auditor). The caller wipes dk. */
 #define RECORD_DK 64u
 enum err record_derive(const struct record_row *row,
                        const uint8_t owner_id[ID_SIZE],
@@ -133,6 +135,9 @@ enum err record_derive(const struct record_row *row,
 enum err record_row_compare(const struct record_row *row,
                             const uint8_t owner_id[ID_SIZE],
                             const uint8_t dk[RECORD_DK]) MUST_USE;
+/* Call after a mismatch. Runs the scrypt that a fast row has skipped, so that a wrong password
+ * takes as long as at any other row, and does not tell which passwords are chosen ones. */
+void record_row_delay(const struct record_row *row, struct bytes password);
 /* Unwraps KK (or the CUK) after record_row_compare has succeeded, and checks it against kk_id.
  * ERR_WRONG_STATE if the row has no wrapped key, ERR_BAD_TAG, ERR_BAD_CONTENT. */
 enum err record_row_unwrap(const struct record_row *row,
@@ -148,8 +153,9 @@ enum err record_row_rewrap(struct record_row *row,
                            const uint8_t dk[RECORD_DK],
                            const uint8_t kk[CRYPT_KEY]) MUST_USE;
 /* Sets a password: computes check and wrap under a new salt, which runs scrypt. The caller fills in
- * role, flags, log_n, max_fail and changed_at. kk is NULL if and only if RECORD_NO_WRAP is set.
- * ERR_PIN_LENGTH, ERR_BAD_CONTENT. */
+ * role, flags, log_n, max_fail and changed_at, and sets `fast` to allow a fast row; it stays set
+ * only for a password in the form of proto/password_form.h. kk is NULL if and only if
+ * RECORD_NO_WRAP is set. ERR_PIN_LENGTH, ERR_BAD_CONTENT. */
 enum err record_row_set(struct record_row *row,
                         const uint8_t owner_id[ID_SIZE],
                         const uint8_t kk_id[ID_SIZE],

@@ -1,11 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The role rows of a record: their encoding, the password check and key wrapping. record_derive
- * runs scrypt, which is slow and needs much memory; everything else is fast. Thread-safe. */
+ * and record_row_delay run scrypt, which is slow and needs much memory. Thread-safe. */
 #include <assert.h>
 #include <string.h>
 
 #include "base/codec.h"
 #include "base/wipe.h"
+#include "proto/password_form.h"
 #include "sks/record.h"
 #include "sks/scrypt_cost.h"
 
@@ -31,6 +32,7 @@ static enum err check_row(const struct record_row *row)
     if ((row->flags & ~ROW_FLAGS) != 0 || !log_n_fits(row->log_n) || row->max_fail == 0) {
         return ERR_BAD_CONTENT;
     }
+    REQUIRE(!row->fast || row->role >= RECORD_KRSO, ERR_BAD_CONTENT);
     return ERR_OK;
 }
 
@@ -43,7 +45,8 @@ void record_row_encode(const struct record_row *row, uint8_t out[RECORD_ROW])
     write_u8(&w, SCRYPT_R);
     write_u8(&w, SCRYPT_P);
     write_u8(&w, row->max_fail);
-    write_zeros(&w, 2);
+    write_u8(&w, row->fast);
+    write_zeros(&w, 1);
     write_u64(&w, row->changed_at);
     write_bytes(&w, row->salt, sizeof row->salt);
     write_bytes(&w, row->check, sizeof row->check);
@@ -60,7 +63,10 @@ enum err record_row_decode(const uint8_t in[RECORD_ROW], struct record_row *out)
     REQUIRE(read_u8(&r) == SCRYPT_R, ERR_BAD_CONTENT);
     REQUIRE(read_u8(&r) == SCRYPT_P, ERR_BAD_CONTENT);
     row.max_fail = read_u8(&r);
-    read_zeros(&r, 2);
+    const uint8_t derivation = read_u8(&r);
+    REQUIRE(derivation <= 1, ERR_BAD_CONTENT);
+    row.fast = derivation == 1;
+    read_zeros(&r, 1);
     row.changed_at = read_u64(&r);
     read_bytes(&r, row.salt, sizeof row.salt);
     read_bytes(&r, row.check, sizeof row.check);
@@ -94,7 +100,20 @@ enum err record_derive(const struct record_row *row,
     write_bytes(&w, row->salt, sizeof row->salt);
     write_bytes(&w, owner_id, ID_SIZE);
     write_u8(&w, row->role);
+    if (row->fast) {
+        return crypt_hk(password, bytes_of(salt, sizeof salt), "role-password", bytes_of(NULL, 0),
+                        dk, RECORD_DK);
+    }
     return crypt_scrypt(password, bytes_of(salt, sizeof(salt)), row->log_n, dk, RECORD_DK);
+}
+
+void record_row_delay(const struct record_row *row, struct bytes password)
+{
+    PAIR_SCOPED(unused);
+    if (row->fast) {
+        (void)!crypt_scrypt(password, bytes_of(row->salt, sizeof row->salt), row->log_n, unused,
+                            RECORD_DK);
+    }
 }
 
 /* Writes owner_id || role || kk_id, the wrap's AAD. The password check omits kk_id. */
@@ -212,6 +231,7 @@ enum err record_row_set_with(struct record_row *row,
 {
     PAIR_SCOPED(dk);
     struct record_row r = *row;
+    r.fast = r.fast && password_form_matches(password);
     TRY(check_row(&r));
     assert((kk == NULL) == ((r.flags & RECORD_NO_WRAP) != 0));
     memcpy(r.salt, salt, 32);

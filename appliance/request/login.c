@@ -591,16 +591,20 @@ static void on_turn(void *arg, enum err e)
 }
 
 /* Refuses, before reserving, a KRCO login while the initial password is unchanged. A dual-identity
- * keyring may not have a KRCO yet, so that case is left to the core. */
-static enum err check_role(const struct request *r, const struct login_op *op)
+ * keyring may not have a KRCO yet, so that case is left to the core. Also sets turn.fast. */
+static enum err check_role(const struct request *r, struct login_op *op)
 {
     ROW_SCOPED Ringkeep__KeyringRow *row = NULL;
+    struct blob_record_header h;
     if (op->turn.role < ROLE_KRSO || op->turn.role > ROLE_CU) {
         return ERR_NOTFOUND;
     }
     TRY(query_keyring(r->view, op->turn.keyring_id, &row));
     const bool active = row->active || !row->one_counter;
     REQUIRE(active || op->change || op->turn.role != ROLE_KRCO, ERR_PIN_MUST_CHANGE);
+    op->turn.fast = !op->change &&
+                    blob_record_parse(wire_bytes(row->record), BLOB_RECORD, &h) == ERR_OK &&
+                    blob_record_is_fast(&h, op->turn.role - ROLE_KRSO);
     return ERR_OK;
 }
 

@@ -19,7 +19,8 @@ struct logins_client {
 struct logins {
     struct logins_turn *first, **end;
     struct logins_client *clients;
-    unsigned waiting, rounds; /* `rounds` counts the roles with a login in progress */
+    unsigned waiting;
+    unsigned rounds[2]; /* the roles with a login in progress, indexed by `fast` */
     uint64_t turns;
 };
 
@@ -101,12 +102,22 @@ static void take_out(struct logins *l, struct logins_turn *t)
     leave_client(l, t->who);
 }
 
+static bool has_round(const struct logins *l, bool fast)
+{
+    return l->rounds[fast] < (fast ? LIMIT_LOGIN_FAST_ROUNDS : LIMIT_LOGIN_ROUNDS);
+}
+
+static bool may_start(const struct logins *l, const struct logins_turn *t)
+{
+    return has_round(l, t->fast) && !held(l, t);
+}
+
 /* Whether t may take over the reservation of `holder` or, if that is NULL, start a new round. */
 static bool may_have(const struct logins *l,
                      const struct logins_turn *t,
                      const struct logins_turn *holder)
 {
-    return !t->holding && (holder != NULL ? t->joins && same(t, holder) : !held(l, t));
+    return !t->holding && (holder != NULL ? t->joins && same(t, holder) : may_start(l, t));
 }
 
 /* Picks the next login fairly: every client's first comes before any client's second. Ties go to
@@ -141,9 +152,9 @@ static void hold(struct logins *l, struct logins_turn *t)
 static void give_turns(struct logins *l)
 {
     struct logins_turn *t = NULL;
-    while (l->waiting > 0 && l->rounds < LIMIT_LOGIN_ROUNDS && (t = choose(l, NULL)) != NULL) {
+    while (l->waiting > 0 && (t = choose(l, NULL)) != NULL) {
         hold(l, t);
-        l->rounds++;
+        l->rounds[t->fast]++;
         t->cb(t->arg, ERR_OK);
     }
 }
@@ -176,8 +187,7 @@ enum err logins_enter(struct logins *l, struct logins_turn *t)
         return ERR_NOMEM;
     }
     who->turns++;
-    const bool waits = held(l, t) || l->rounds >= LIMIT_LOGIN_ROUNDS;
-    if (waits && l->waiting >= LIMIT_LOGIN_WAITING && !make_space(l, who)) {
+    if (!may_start(l, t) && l->waiting >= LIMIT_LOGIN_WAITING && !make_space(l, who)) {
         leave_client(l, who);
         return ERR_BUSY;
     }
@@ -196,6 +206,7 @@ struct logins_turn *logins_next(struct logins *l, const struct logins_turn *t)
     assert(t->holding);
     struct logins_turn *next = choose(l, t);
     if (next != NULL) {
+        next->fast = t->fast; /* a round stays what it was, even if the password has changed */
         hold(l, next);
     }
     return next;
@@ -207,7 +218,7 @@ void logins_leave(struct logins *l, struct logins_turn *t)
     take_out(l, t);
     t->holding = false;
     if (!held(l, t)) {
-        l->rounds--;
+        l->rounds[t->fast]--;
     }
     give_turns(l);
 }

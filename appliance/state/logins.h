@@ -2,7 +2,8 @@
 /* Allows one open reservation per keyring and role on this member, so that a crash costs one
  * attempt. Further logins of that role wait in a bounded queue, served round-robin by client
  * certificate so that a busy client cannot delay others. logins_next passes on a reservation that a
- * correct password left unspent. Loop thread. */
+ * correct password left unspent. Roles with fast rows have rounds of their own, and so do not wait
+ * for the scrypt of other roles. Loop thread. */
 #ifndef RINGKEEP_APPLIANCE_STATE_LOGINS_H
 #define RINGKEEP_APPLIANCE_STATE_LOGINS_H
 
@@ -21,6 +22,7 @@ struct logins_turn { /* owned by the caller, and must live until its turn ends *
     unsigned role;
     uint8_t client[X509_SPKI_HASH];
     bool joins;           /* may take over another login's reservation */
+    bool fast;            /* the role's passwords need no slow hash */
     uint64_t deadline_ms; /* monotonic */
     logins_turn_cb cb;
     void *arg;

@@ -3,6 +3,7 @@
 #include "appliance/task/task.h"
 
 #include "appliance/task/settle.h"
+#include "proto/version.h"
 
 void task_begin(struct task *t, struct appliance *a, unsigned ms, void *owner)
 {
@@ -48,6 +49,10 @@ enum err task_ask(const struct task *t, const struct core_request *q, core_reply
 {
     struct core_request own = *q;
     own.origin = t->origin;
+    if (core_sets_password(q->command) &&
+        cluster_version(t->a->cluster) >= COMMAND_WITH_FAST_ROWS) {
+        own.number |= KEYMGR_FAST_ROWS;
+    }
     return core_call(t->a->core, &own, task_remaining_ms(t), cb, arg);
 }
 

@@ -81,7 +81,8 @@ enum err app_password_check_origin(const struct app *app,
                                    const struct cli_source *source,
                                    const char *advice) MUST_USE;
 enum err app_password_save(struct app *app, struct app_password *p) MUST_USE;
-enum err app_password_generate(struct cli_password *out) MUST_USE;
+/* Generates a password whose length suits the policies that the keyring has, or will get. */
+enum err app_password_generate(struct app *app, struct cli_password *out) MUST_USE;
 
 /* -- directory.c -- */
 extern const char *const app_files[]; /* the password first, and NULL last */

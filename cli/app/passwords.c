@@ -5,20 +5,36 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "base/crypt/crypt.h"
 #include "cli/app/app.h"
 #include "cli/operations.h"
 #include "cli/location_warning.h"
 #include "client/config.h"
-#include "proto/password.h"
+#include "proto/password_form.h"
 
-enum err app_password_generate(struct cli_password *out)
+/* `present` has the keyring's policies, or is NULL. */
+static size_t length_policy(const struct app *app, const json_t *present, enum policy number)
 {
-    PASSWORD_SCOPED random = { .size = PASSWORD_RANDOM_BYTES };
-    TRY(crypt_init());
-    TRY(crypt_random(random.data, random.size));
-    out->size = strlen(hex_from(bytes_of(random.data, random.size), (char *)out->data));
-    return ERR_OK;
+    char key[8];
+    (void)snprintf(key, sizeof key, "%u", (unsigned)number);
+    const json_t *value = json_object_get(present, key);
+    size_t length = policy_find(POLICY_OF_KEYRING, number)->initial;
+    if (json_is_integer(value)) {
+        length = (size_t)json_integer_value(value);
+    }
+    return apply_declared_policy(&app->keyring, number, length);
+}
+
+enum err app_password_generate(struct app *app, struct cli_password *out)
+{
+    json_auto_t *listed = NULL;
+    struct failure f;
+    /* This fails for a new keyring, and for an account that may not list policies. The defaults
+     * then apply, and the core has the last word. */
+    (void)!step_query(&app->apply, NULL, "policy list", app->keyring.label, &listed, &f);
+    const json_t *present = json_object_get(listed, "keyring");
+    return password_form_generate(length_policy(app, present, POLICY_PIN_MIN),
+                                  length_policy(app, present, POLICY_PIN_MAX), out->data,
+                                  &out->size);
 }
 
 static enum err load(struct app *app, struct app_password *p)
@@ -104,7 +120,7 @@ static enum err find_officer(struct app *app, const json_t *roles)
     }
     TRY(output_check_location(app->s, p->file));
     k->password = &p->value;
-    return app_password_generate(&p->value);
+    return app_password_generate(app, &p->value);
 }
 
 /* -- the KRSO of a resettable keyring -- */
@@ -151,7 +167,7 @@ static enum err find_krso(struct app *app, const json_t *roles)
                                      "keyring %s is unfinished, and its KRSO's password belongs in "
                                      "%s; repeat the command where it was interrupted",
                                      label, p->file));
-    return app_password_generate(&p->value);
+    return app_password_generate(app, &p->value);
 }
 
 /* With a kit, a new keyring is resettable if the cluster allows that. An existing one stays as it
@@ -224,7 +240,7 @@ static enum err find_user(struct app *app, bool exists)
         return ERR_OK;
     }
     if (!exists) {
-        return app_password_generate(&p->value);
+        return app_password_generate(app, &p->value);
     }
     REQUIRE(isatty(STDIN_FILENO) != 0,
             cli_error(app->s, ERR_USAGE,

@@ -272,7 +272,7 @@ enum err stage_fill(struct change *c)
                           path));
     } else {
         if (next->size == 0) {
-            TRY(app_password_generate(next));
+            TRY(app_password_generate(&c->app, next));
         }
         TRY(stage_remove(c->stage));
         TRY(cli_file_directory(s, c->stage));

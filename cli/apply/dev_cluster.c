@@ -14,18 +14,17 @@
 #include <unistd.h>
 
 #include "base/child.h"
-#include "base/crypt/crypt.h"
 #include "base/file.h"
 #include "base/syserr.h"
 #include "cli/apply/apply.h"
 #include "cli/apply/dev.h"
 #include "cli/apply/step.h"
 #include "cli/secrets_file.h"
+#include "proto/password_form.h"
 
 #define LOCK_FILE "ringkeep-dev.lock"
 #define GATEWAY_MS 60000u
 #define LOG_TAIL 600
-#define PIN_BYTES 15u /* some applications take at most 31 characters */
 #define CONFIG_MAX 65536u
 
 static bool exists(const char *path)
@@ -155,7 +154,7 @@ enum err dev_open(struct dev *d)
 static enum err make_secrets(struct dev *d)
 {
     static const char *const purposes[] = { "so", "po", "co", "domain" };
-    PASSWORD_SCOPED random = { .size = PIN_BYTES }, pin = { .size = 2 * (size_t)PIN_BYTES };
+    PASSWORD_SCOPED pin = { .size = 0 };
     if (exists(DEV_SECRETS) && exists(DEV_PIN)) {
         return ERR_OK;
     }
@@ -166,8 +165,7 @@ static enum err make_secrets(struct dev *d)
     }
     (void)unlink(DEV_SECRETS);
     TRY(secrets_file_create(d->s, DEV_SECRETS, DEV_NAME, purposes, 4));
-    TRY(crypt_random(random.data, random.size));
-    (void)hex_from(bytes_of(random.data, random.size), (char *)pin.data);
+    TRY(password_form_generate(LIMIT_PASSWORD_MIN, LIMIT_PASSWORD, pin.data, &pin.size));
     return file_replace(DEV_PIN, bytes_of(pin.data, pin.size), 0600);
 }
 

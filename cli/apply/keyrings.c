@@ -18,7 +18,7 @@ struct keyring_work {
     char config[CLI_PATH];             /* of an assigned client whose private key is here, or "" */
 };
 
-static size_t declared_policy(const struct declared_keyring *k, enum policy number)
+size_t apply_declared_policy(const struct declared_keyring *k, enum policy number, size_t otherwise)
 {
     const struct policy_changes *c = &k->policies.values;
     for (unsigned i = 0; i < c->count; i++) {
@@ -26,7 +26,12 @@ static size_t declared_policy(const struct declared_keyring *k, enum policy numb
             return c->row[i].value;
         }
     }
-    return policy_find(POLICY_OF_KEYRING, number)->initial;
+    return otherwise;
+}
+
+static size_t declared_policy(const struct declared_keyring *k, enum policy number)
+{
+    return apply_declared_policy(k, number, policy_find(POLICY_OF_KEYRING, number)->initial);
 }
 
 static enum err read_password(struct keyring_work *w, const char *file, struct cli_password *out)

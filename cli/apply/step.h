@@ -126,6 +126,9 @@ enum err apply_join(struct apply *a, const struct declared_member *m, const char
 enum err apply_key_grace(struct apply *a) MUST_USE;
 enum err apply_clients(struct apply *a) MUST_USE;
 enum err apply_keyrings(struct apply *a) MUST_USE; /* with assignments, passwords and policies */
+size_t apply_declared_policy(const struct declared_keyring *k,
+                             enum policy number,
+                             size_t otherwise);
 enum err apply_client_roles(struct apply *a) MUST_USE; /* the role in each ringkeep.conf */
 void apply_client_slots(struct apply *a); /* a cache, so it does not count as a change */
 

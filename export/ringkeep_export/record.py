@@ -12,6 +12,7 @@ KEY_LABELS = {KEYRING: "record", CLUSTER: "cluster-record"}
 HEADER, ROW = 96, 112
 KRSO, KRCO = 5, 6
 NO_WRAP = 4  # a row's flag
+SCRYPT, FAST = 0, 1  # a row's derivation
 MASKING_KEYS, KEY_HOLDERS, ACTIVATIONS, APPROVAL_RULES = 2, 3, 4, 5  # sections of the annex
 ACTIVATION, HOLDER = 152, 128
 
@@ -64,7 +65,9 @@ class Record:
     def keyring_key(self, role: int, password: bytes) -> bytes | None:
         """Returns KK, or None if the password is wrong."""
         row, bound = self.rows[role], self.owner + bytes([role])
-        derived = scrypt(password, row[16:48] + bound, row[2], 64)
+        require(row[6] in (SCRYPT, FAST), NEWER)
+        salt = row[16:48] + bound
+        derived = hk(password, salt, "role-password", b"", 64) if row[6] == FAST else scrypt(password, salt, row[2], 64)
         if not hmac.compare_digest(hk(derived, b"", "role-check", bound, 16), row[48:64]):
             return None
         key = gcm_open(hk(derived, b"", "role-wrap", bound + self.kk_id), bound + self.kk_id, row[64:])

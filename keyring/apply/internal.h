@@ -86,8 +86,9 @@ enum err apply_uses_reported(struct apply *a, struct bytes member_id, uint64_t b
 /* Begins the records that the cluster gains by rising to this version. */
 enum err apply_uses_raise(struct apply *a, uint64_t version) MUST_USE;
 enum err apply_uses_restored(struct apply *a, struct bytes keyring_id) MUST_USE;
-/* ERR_MALFORMED, as on older members, if the record has rotations before they can all read them. */
-enum err apply_rotations_readable(const struct apply *a, struct bytes record) MUST_USE;
+/* ERR_MALFORMED, as on older members, if the record has rotations or fast rows before they can all
+ * read them. */
+enum err apply_passwords_readable(const struct apply *a, struct bytes record) MUST_USE;
 /* Counts a change of a password or the recovery key in `row`, which then points to *backups. */
 struct Ringkeep__BackupsRow;
 void apply_secrets_count(struct Ringkeep__ClusterRow *row, struct Ringkeep__BackupsRow *backups);

@@ -91,7 +91,7 @@ static enum err check_record(const struct apply *a, const Ringkeep__KeyringPut *
         }
     }
     TRY(blob_record_parse(wire_bytes(put->record), BLOB_RECORD, &h));
-    TRY(apply_rotations_readable(a, wire_bytes(put->record)));
+    TRY(apply_passwords_readable(a, wire_bytes(put->record)));
     if (h.has_annex && a->cluster->cluster_version < COMMAND_WITH_ANNEX) {
         return ERR_UNSUPPORTED; /* the result must match that of older releases */
     }

@@ -72,11 +72,14 @@ enum err apply_old_logins_put(struct apply *a, const struct Ringkeep__Command *c
     return store_txn_put(a->t, STORE_OLD_LOGINS, member, list);
 }
 
-enum err apply_rotations_readable(const struct apply *a, struct bytes record)
+enum err apply_passwords_readable(const struct apply *a, struct bytes record)
 {
     struct blob_record_header h;
-    const bool rotated =
-        blob_record_parse(record, BLOB_RECORD, &h) == ERR_OK && blob_rotations_exist(&h.rotations);
-    REQUIRE(!rotated || a->cluster->cluster_version >= COMMAND_WITH_ROTATION, ERR_MALFORMED);
+    const uint64_t version = a->cluster->cluster_version;
+    if (blob_record_parse(record, BLOB_RECORD, &h) != ERR_OK) {
+        return ERR_OK;
+    }
+    REQUIRE(!blob_rotations_exist(&h.rotations) || version >= COMMAND_WITH_ROTATION, ERR_MALFORMED);
+    REQUIRE(h.fast == 0 || version >= COMMAND_WITH_FAST_ROWS, ERR_MALFORMED);
     return ERR_OK;
 }

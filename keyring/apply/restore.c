@@ -291,7 +291,7 @@ enum err apply_keyring_restore(struct apply *a, const struct Ringkeep__Command *
     const Ringkeep__KeyringRow *given = c->keyring_restore->keyring;
     const struct bytes id = wire_bytes(given->keyring_id);
     uint64_t staged = 0;
-    TRY(apply_rotations_readable(a, wire_bytes(given->record)));
+    TRY(apply_passwords_readable(a, wire_bytes(given->record)));
     TRY(check_keyring(given));
     TRY(apply_rollover_opens(a, blob_smk_id(wire_bytes(given->record))));
     TRY(count_staged(a, id, &staged));

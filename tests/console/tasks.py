@@ -2,6 +2,7 @@
 """Everyday tasks on one member: applications, one key's page, reading the audit log, following advice, backups and unsealing."""
 import base64
 import json
+from pathlib import Path
 
 from browser import wait
 from page import CO, DIR, MARKUP, PO, check, cli, confirm, has, password, rows, run, same, sh
@@ -35,6 +36,7 @@ def applications(page):
     page.press("Show the password")
     check("the page can also show the officer's password", officer in page.texts("pre"))
     page.secrets |= {officer, (DIR / "web/pin").read_text()}
+    sh('/usr/bin/python3 "$@"', Path(__file__).resolve().parents[1] / "vectors/fast_row.py", "web/pin", page.downloaded("web.officer.pin"))
     page.dismiss()
     web = '"$BUILD/ringkeep" --config web/ringkeep.conf --pin-file web/pin'
     same("the form's lines make a signature", sh(f"{web} key export-public web tls | openssl dgst -verify /dev/stdin -signature FILE.sig FILE"), "Verified OK")

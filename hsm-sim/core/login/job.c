@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "base/executor.h"
+#include "base/wipe.h"
 #include "hsm-sim/limits.h"
 #include "hsm-sim/core/state/memory.h"
 #include "hsm-sim/core/state/time.h"
@@ -16,6 +17,8 @@ static enum err make_job(struct keymgr_call *call, struct keymgr_job **out)
 {
     struct secret memory = { 0 };
     struct keymgr *k = call->k;
+    /* Also for a password that would need no scrypt: to refuse only the wrong ones, uncounted,
+     * would be to answer guesses. */
     if (k->scrypt_waiting >= LIMIT_SCRYPT_QUEUE) {
         return ERR_BUSY;
     }
@@ -30,6 +33,8 @@ static enum err make_job(struct keymgr_call *call, struct keymgr_job **out)
     job->now_s = keymgr_now_s(k);
     job->op = call->request->origin.operation;
     job->act = *call->act;
+    job->allows_fast = core_sets_password(call->request->command) &&
+                       (call->request->number & KEYMGR_FAST_ROWS) != 0;
     *out = job;
     return ERR_OK;
 }
@@ -352,6 +357,8 @@ static enum err compare_forms(struct keymgr_job *job, uint8_t dk[RECORD_DK])
         if (job->matched) {
             memmove(pin->pin, form.data, form.size);
             pin->pin_size = (uint8_t)form.size;
+        } else {
+            record_row_delay(&job->row, form);
         }
     }
     return e;
@@ -373,6 +380,19 @@ enum err keymgr_job_compare(struct keymgr_job *job)
     }
     bytes_wipe(dk, sizeof dk);
     return e;
+}
+
+bool keymgr_job_matches_fast(struct keymgr_job *job, const struct record_row *row)
+{
+    PAIR_SCOPED(dk);
+    PASSWORD_FORMS_SCOPED forms;
+    password_forms(bytes_of(job->pin[0].pin, job->pin[0].pin_size), &forms);
+    /* A generated password is plain text, so only the first form can be one. */
+    return row->fast && forms.count > 0 &&
+           record_derive(row, job->owner_id, forms.form[0], dk) == ERR_OK &&
+           record_row_compare(row, job->owner_id, dk) == ERR_OK &&
+           ((row->flags & RECORD_NO_WRAP) != 0 ||
+            record_row_unwrap(row, job->owner_id, job->kk_id, dk, job->kk) == ERR_OK);
 }
 
 enum err keymgr_job_generate_kk(struct keymgr_job *job)

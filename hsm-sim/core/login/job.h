@@ -52,7 +52,8 @@ struct keymgr_job {
     uint64_t life;
     const struct clock *clock;
     bool compared, matched;      /* `work` reached the comparison; the password matched */
-    bool proven;                 /* matched a recent identical login: hsm-sim/core/state/proof.h */
+    bool proven;                 /* matched a fast row, or a proof (hsm-sim/core/state/proof.h) */
+    bool allows_fast;            /* the request has KEYMGR_FAST_ROWS */
     bool old;                    /* the role's old password matched, and `row` is its row */
     bool exempt;                 /* see exemption.h */
     bool keeps_failures;         /* a match takes back only its own attempt */
@@ -121,6 +122,9 @@ struct core_role keymgr_count_describe(struct keymgr *k,
 
 /* Checks the password pin[0] against job->row, and unwraps its key into job->kk. For `work`. */
 enum err keymgr_job_compare(struct keymgr_job *job) MUST_USE;
+/* Whether the row is fast and has the password pin[0]. If so, its key is in job->kk. Runs no
+ * scrypt, so after a mismatch the job must still be queued, and keymgr_job_compare reports it. */
+bool keymgr_job_matches_fast(struct keymgr_job *job, const struct record_row *row);
 /* Generates a new KK for the job's record. */
 enum err keymgr_job_generate_kk(struct keymgr_job *job) MUST_USE;
 enum err keymgr_job_domain_key(struct keymgr_job *job, const struct envelope_pin *pin) MUST_USE;

@@ -39,6 +39,7 @@ static enum err work_create(struct keymgr_job *job)
             .flags = (uint8_t)((forced ? RECORD_MUST_CHANGE : 0) | (wrap ? 0 : RECORD_NO_WRAP)),
             .log_n = scrypt_cost(RECORD_LOGN_KEYRING),
             .max_fail = (uint8_t)job->policy.value[POLICY_MAX_FAILED],
+            .fast = job->allows_fast,
             .changed_at = job->now_s,
         };
         const uint8_t *wrapped_key = wrap ? job->kk : NULL;
@@ -64,7 +65,7 @@ static enum err finish_create(struct keymgr_job *job, struct keymgr_out *out)
     return ERR_OK;
 }
 
-static enum err open_first(struct keymgr_call *call, struct keymgr_job *job)
+static enum err open_first(struct keymgr_call *call, unsigned mode, struct keymgr_job *job)
 {
     struct keymgr *k = call->k;
     const struct core_request *q = call->request;
@@ -73,7 +74,7 @@ static enum err open_first(struct keymgr_call *call, struct keymgr_job *job)
         .challenge = q->section[CORE_IN(KEYRING_CREATE, challenge)],
         .envelope = q->section[CORE_IN(KEYRING_CREATE, envelope)],
         .command = ENVELOPE_SET,
-        .role = q->number == KEYMGR_IDENTITY_SINGLE ? RECORD_KRCO : RECORD_KRSO,
+        .role = mode == KEYMGR_IDENTITY_SINGLE ? RECORD_KRCO : RECORD_KRSO,
         .by_lk = true,
         .kr_id = job->owner_id,
     };
@@ -88,7 +89,8 @@ static enum err prepare_create(struct keymgr_call *call,
 {
     struct keymgr *k = call->k;
     const struct core_request *q = call->request;
-    unsigned mode = (unsigned)q->number;
+    const uint64_t number = q->number & ~(uint64_t)KEYMGR_FAST_ROWS;
+    unsigned mode = (unsigned)number;
     (void)out;
     TRY(keymgr_section(q, CORE_IN(KEYRING_CREATE, keyring_id), ID_SIZE));
     TRY(keymgr_section(q, CORE_IN(KEYRING_CREATE, keyring_count), 8));
@@ -98,12 +100,12 @@ static enum err prepare_create(struct keymgr_call *call,
                     ERR_POLICY);
         return keymgr_deny(k, POLICY_OF_HSM, POLICY_HSM_KEYRINGS);
     }
-    if (q->number > KEYMGR_IDENTITY_DUAL ||
+    if (number > KEYMGR_IDENTITY_DUAL ||
         bytes_all_zero(q->section[CORE_IN(KEYRING_CREATE, keyring_id)])) {
         return ERR_MALFORMED;
     }
     memcpy(job->owner_id, q->section[CORE_IN(KEYRING_CREATE, keyring_id)].data, ID_SIZE);
-    TRY(open_first(call, job));
+    TRY(open_first(call, mode, job));
     if (mode == KEYMGR_IDENTITY_DUAL && k->state.policy.value[POLICY_HSM_SO_RESET] != 0) {
         mode = KEYMGR_IDENTITY_DUAL_RESET;
     }
@@ -208,9 +210,9 @@ enum err keymgr_keyring_prepare(struct keymgr_call *call,
     struct keymgr *k = call->k;
     const struct core_request *q = call->request;
     const bool rotates = q->command == CORE_PASSWORD_ROTATE;
-    unsigned flags = 0;
+    unsigned flags = job->allows_fast ? KEYMGR_FAST_ROWS : 0;
     if (command == ENVELOPE_CHANGE) {
-        flags = KEYMGR_END_SESSIONS | KEYMGR_EMPTY;
+        flags |= KEYMGR_END_SESSIONS | KEYMGR_EMPTY;
     }
     TRY(keymgr_section(q, CORE_IN(LOGIN, client), sizeof job->client_spki));
     TRY(keymgr_section(q, CORE_IN(LOGIN, request_id), ID_SIZE));
@@ -335,16 +337,21 @@ static struct keymgr_proof_of proof_of(const struct keymgr_job *job)
                                      .password = bytes_of(job->pin[0].pin, job->pin[0].pin_size) };
 }
 
-/* Skips scrypt if the same password was recently verified for this role. */
+static bool is_proven(struct keymgr_job *job, const struct record_row *row)
+{
+    struct keymgr_proof_of of = proof_of(job);
+    of.row = row;
+    return keymgr_job_matches_fast(job, row) ||
+           keymgr_proofs_find(job->k->proofs, &of, clock_boot_ms(job->clock), job->kk);
+}
+
+/* Skips scrypt and its queue if the password is right for a fast row, or was recently verified. */
 static void check_for_proof(struct keymgr_job *job)
 {
-    const struct keymgr *k = job->k;
-    struct keymgr_proof_of of = proof_of(job);
     struct record_row old;
-    job->proven = keymgr_proofs_find(k->proofs, &of, clock_boot_ms(k->clock), job->kk);
+    job->proven = is_proven(job, &job->row);
     if (!job->proven && rotation_old_row(&job->record, job->role, &old)) {
-        of.row = &old;
-        if (keymgr_proofs_find(k->proofs, &of, clock_boot_ms(k->clock), job->kk)) {
+        if (is_proven(job, &old)) {
             job->proven = job->old = true;
             job->row = old;
         }
@@ -629,6 +636,7 @@ static enum err set_password(struct keymgr_job *job)
         row->flags = (uint8_t)(row->flags & ~(RECORD_MUST_CHANGE | RECORD_NO_WRAP));
         row->flags = (uint8_t)(row->flags | (wrap ? 0u : (unsigned)RECORD_NO_WRAP));
         row->log_n = scrypt_cost(RECORD_LOGN_KEYRING);
+        row->fast = job->allows_fast;
         row->changed_at = job->now_s;
         const uint8_t *wrapped_key = wrap ? job->kk : NULL;
         TRY(record_row_set(row, job->owner_id, job->record.kk_id, keymgr_new_pin(&job->pin[0]),

@@ -159,7 +159,7 @@ static enum err prepare_set(struct keymgr_call *call,
     const struct core_request *q = call->request;
     struct keymgr_handle *h = NULL;
     (void)out;
-    if ((q->number & ~(uint64_t)(0xffu | KEYMGR_END_SESSIONS)) != 0) {
+    if ((q->number & ~(uint64_t)(0xffu | KEYMGR_END_SESSIONS | KEYMGR_FAST_ROWS)) != 0) {
         return ERR_MALFORMED;
     }
     job->number = q->number;
@@ -178,6 +178,7 @@ static enum err prepare_set(struct keymgr_call *call,
         .flags = forced ? RECORD_MUST_CHANGE : 0,
         .log_n = scrypt_cost(RECORD_LOGN_KEYRING),
         .max_fail = LIMIT_MAX_FAIL,
+        .fast = job->allows_fast,
         .changed_at = job->now_s,
     };
     job->work = work_set;

@@ -33,6 +33,7 @@ static enum err change_row(struct keymgr_job *job, const struct record_row *row)
     job->row = (struct record_row){ .role = row->role,
                                     .log_n = scrypt_cost(RECORD_LOGN_KEYRING),
                                     .max_fail = row->max_fail,
+                                    .fast = job->allows_fast,
                                     .changed_at = job->now_s };
     TRY(record_row_set(&job->row, job->owner_id, r->kk_id, keymgr_new_pin(&job->pin[0]), job->kk));
     return rotation_advance(r, &job->row, job->rotation.step == CORE_ROTATION_BEGIN);

@@ -5,8 +5,10 @@
 #include "hsm-sim/core/login/separation.h"
 
 #include "hsm-sim/core/login/password.h"
-#include "proto/password.h"
+#include "proto/password_form.h"
 #include "sks/rotation.h"
+
+#define HEX_PASSWORD 30u /* release 1.0.0 generated passwords of this many hex digits */
 
 enum err separation_compare(const struct keymgr_job *job, const struct record_row *row)
 {
@@ -14,6 +16,9 @@ enum err separation_compare(const struct keymgr_job *job, const struct record_ro
     TRY(record_derive(row, job->owner_id, keymgr_new_pin(&job->pin[0]), dk));
     const enum err e = record_row_compare(row, job->owner_id, dk);
     bytes_wipe(dk, sizeof dk);
+    if (e != ERR_OK) {
+        record_row_delay(row, keymgr_new_pin(&job->pin[0]));
+    }
     return e;
 }
 
@@ -24,7 +29,7 @@ static bool looks_generated(struct bytes password)
         digits += (uint8_t)(password.data[i] - '0') < 10;
         digits += (uint8_t)(password.data[i] - 'a') < 6;
     }
-    return digits == password.size && digits == (size_t)2 * PASSWORD_RANDOM_BYTES;
+    return (digits == password.size && digits == HEX_PASSWORD) || password_form_matches(password);
 }
 
 static bool is_compared(const struct keymgr_job *job, unsigned role, unsigned other)

@@ -148,6 +148,9 @@ static enum err take_request(const struct session_keys *k,
     const uint64_t announced = r->number;
     r->number = inner->number;
     REQUIRE(!inputs_are_in(r) || r->number == announced, ERR_STC_CHANNEL);
+    if (core_sets_password(r->command)) { /* the flag is a fact about the cluster, too */
+        r->number = (r->number & ~(uint64_t)KEYMGR_FAST_ROWS) | (announced & KEYMGR_FAST_ROWS);
+    }
     memcpy(r->request_id, inner->request_id, ID_SIZE);
     r->sealed = bytes_of(NULL, 0);
     REQUIRE(core_command_fits(core_command_find(r->command), r), ERR_TOO_LARGE);

@@ -483,6 +483,30 @@ Test(appliance_logins, logins_to_many_keyrings_do_not_starve_another_client)
     logins_close(l);
 }
 
+Test(appliance_logins, fast_and_slow_logins_have_rounds_of_their_own)
+{
+    static struct turn slow[LIMIT_LOGIN_ROUNDS + 1], fast[LIMIT_LOGIN_FAST_ROUNDS + 1];
+    struct logins *l = NULL;
+    cr_assert_eq(logins_open(&l), ERR_OK);
+    for (unsigned i = 0; i <= LIMIT_LOGIN_ROUNDS; i++) {
+        cr_assert_eq(enter(l, &slow[i], i + 1, 1), ERR_OK);
+    }
+    for (unsigned i = 0; i <= LIMIT_LOGIN_FAST_ROUNDS; i++) {
+        fast[i].t = (struct logins_turn){ .fast = true, .cb = on_turn, .arg = &fast[i] };
+        sample_id(fast[i].t.keyring_id, 'K', 100 + i);
+        cr_assert_eq(logins_enter(l, &fast[i].t), ERR_OK);
+        cr_expect_eq(fast[i].calls, i < LIMIT_LOGIN_FAST_ROUNDS);
+    }
+    for (unsigned i = 0; i <= LIMIT_LOGIN_FAST_ROUNDS; i++) {
+        logins_leave(l, &fast[i].t);
+    }
+    cr_expect_eq(slow[LIMIT_LOGIN_ROUNDS].calls, 0);
+    for (unsigned i = 0; i <= LIMIT_LOGIN_ROUNDS; i++) {
+        logins_leave(l, &slow[i].t);
+    }
+    logins_close(l);
+}
+
 Test(appliance_logins, a_reservation_passes_only_to_plain_logins_of_the_same_role)
 {
     struct turn first, again, other, elsewhere;

@@ -127,6 +127,27 @@ Test(keyring_exemption, a_members_list_of_old_logins_is_bounded)
     cr_expect_eq(store_count(view, STORE_OLD_LOGINS), 0);
 }
 
+static void with_fast_row(void *op)
+{
+    Ringkeep__KeyringPut *put = op;
+    struct blob_record_header h;
+    cr_assert_eq(blob_record_parse(bytes_of(put->record.data, put->record.len), BLOB_RECORD, &h),
+                 ERR_OK);
+    h.fast = 1;
+    blob_record_header_write(&h, put->record.data);
+}
+
+Test(keyring_exemption, a_fast_row_waits_for_its_cluster_version)
+{
+    begin(true);
+    DO(cluster_raise, COMMAND_WITH_FAST_ROWS - 1, 2);
+    f.sample.edit = with_fast_row;
+    IS(ERR_MALFORMED, keyring_activate, 1, 4, 1);
+    DO(cluster_raise, COMMAND_WITH_FAST_ROWS, 2);
+    f.sample.edit = with_fast_row;
+    DO(keyring_activate, 1, 4, 1);
+}
+
 /* The least processor time of several batches of exempt logins. */
 static clock_t cost_of_logins(void)
 {

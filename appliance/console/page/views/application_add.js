@@ -7,6 +7,7 @@ import { randomHex, toHex, utf8 } from "../bytes.js";
 import { download, fill, h } from "../dom.js";
 import { commandLine } from "../format.js";
 import { admitConsole, logIn } from "../keyring_login.js";
+import { generatePassword } from "../password_form.js";
 import { ROLE } from "../seal.js";
 import { STATE } from "../states.js";
 import { button, copyable, notice } from "../widgets.js";
@@ -16,7 +17,6 @@ import { typeChoices } from "./keys.js";
 const PO = `po:${ROLE.po}:login`;
 const CO = `co:${ROLE.co}:login`;
 const OFFICER = `password:${ROLE.krco}:login`;
-export const PASSWORD_BYTES = 15; // in hex, this fits the 32 characters that some PKCS#11 programs allow
 const UNATTENDED_MS = 20000; // until the page tries to save the officer's password without being asked
 
 /** @type {Field} */
@@ -138,7 +138,7 @@ function officersFile(password) {
 
 export async function addApplication() {
   const client = await generateClientKey(); // once per form, like the passwords, so that a repeated attempt resumes
-  const [initial, officer, userInitial, user] = Array.from({ length: 4 }, () => randomHex(PASSWORD_BYTES));
+  const [initial, officer, userInitial, user] = await Promise.all(Array.from({ length: 4 }, () => generatePassword()));
   const draft = { keyring: randomHex(16), label: "", changes: {}, initial, officer, userInitial, user };
   const officers = officersFile(officer);
   await openAction({

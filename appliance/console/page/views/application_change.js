@@ -2,18 +2,35 @@
 // `ringkeep app rotate` and `app replace` for a Crypto User. The browser generates the password and the key, once per form, so that
 // a repeated attempt resumes. The officer authorizes each step, and so can recover from a lost download.
 import { openAction } from "../action.js";
-import { Failure, asFailure, post, read, run } from "../api.js";
+import { Failure, asFailure, may, post, read, run } from "../api.js";
 import { generateClientKey } from "../bundle.js";
-import { randomHex, toHex, utf8 } from "../bytes.js";
+import { toHex, utf8 } from "../bytes.js";
 import { download, h } from "../dom.js";
 import { commandLine, fileName } from "../format.js";
+import { generatePassword } from "../password_form.js";
 import { ROLE } from "../seal.js";
 import { button, copyable, notice } from "../widgets.js";
-import { PASSWORD_BYTES } from "./application_add.js";
 import { deliver } from "./clients.js";
 
 const PO = `po:${ROLE.po}:login`;
 const OFFICER = "The keyring password is the officer's, from the file that ends in .officer.pin.";
+const PIN_MIN = 25, PIN_MAX = 26; // keyring policies
+
+/** A form's new password for each keyring, which is generated once that keyring's limits are known. */
+function newPassword() {
+  /** @type {Values} */
+  const made = {};
+  let last = "";
+  /** @param {string} keyring */
+  async function of(keyring) {
+    if (!made[keyring]) {
+      const policies = may("policy list") ? (await read("policy list", { keyring })).keyring : [];
+      made[keyring] = await generatePassword(policies[PIN_MIN], policies[PIN_MAX]);
+    }
+    return (last = made[keyring]);
+  }
+  return { of, last: () => last };
+}
 
 /** @param {unknown} thrown attributes a wrong password to one of the form's two @returns {never} */
 function blame(thrown) {
@@ -65,7 +82,7 @@ const delivery = (name, { files, shared_with: others, unconfirmed }, password, p
 /** @param {string} name */
 export async function rotateApplication(name) {
   const { spki, pem } = await generateClientKey();
-  const password = randomHex(PASSWORD_BYTES);
+  const password = newPassword();
   await openAction({
     ...await formOf(name, [{ name: "new_key", type: "checkbox", label: "Also replace the client's key", optional: true }]),
     title: `Rotate the password of ${name}`,
@@ -74,11 +91,11 @@ export async function rotateApplication(name) {
     about: `The old password keeps working until you end it. ${OFFICER}`,
     line: (values) => commandLine("app rotate", [name], { keyring: values.keyring, new_key: values.new_key }),
     async send(values, seal) {
-      const request = { ...await requestOf(values, seal, "rotate", password), by: "krco" };
+      const request = { ...await requestOf(values, seal, "rotate", await password.of(values.keyring)), by: "krco" };
       if (values.new_key) return post("/console/app-rotate", { ...request, spki }).catch(blame);
       return run("app rotate", request).catch(blame);
     },
-    result: (reply) => [delivery(name, reply, password, pem), h("p", {}, "Restart the application, and then end the old password on this page.")],
+    result: (reply) => [delivery(name, reply, password.last(), pem), h("p", {}, "Restart the application, and then end the old password on this page.")],
   });
 }
 
@@ -98,7 +115,7 @@ export async function endOldPassword(name) {
 /** @param {string} name */
 export async function replaceApplication(name) {
   const { spki, pem } = await generateClientKey();
-  const password = randomHex(PASSWORD_BYTES);
+  const password = newPassword();
   await openAction({
     ...await formOf(name, []),
     title: `Replace ${name}`,
@@ -108,7 +125,10 @@ export async function replaceApplication(name) {
     confirm: name,
     line: ({ keyring }) => commandLine("app replace", [name], { keyring }),
     about: `Use this if the application's host is lost or stolen. The keyring's keys stay. ${OFFICER}`,
-    send: async (values, seal) => post("/console/app-replace", { ...await requestOf(values, seal, "replace", password), spki }).catch(blame),
-    result: (reply) => delivery(name, reply, password, pem),
+    async send(values, seal) {
+      const request = await requestOf(values, seal, "replace", await password.of(values.keyring));
+      return post("/console/app-replace", { ...request, spki }).catch(blame);
+    },
+    result: (reply) => delivery(name, reply, password.last(), pem),
   });
 }
