@@ -17,6 +17,12 @@
 #include "appliance/state/sessions.h"
 #include "base/file.h"
 #include "keyring/store/query.h"
+#include "proto/version.h"
+#include "sks/blob.h"
+
+#include <command.pb-c.h>
+
+#include "proto/wire.h"
 
 /* -- completion and cleanup -- */
 
@@ -187,6 +193,23 @@ static void on_scanned(void *arg)
         restore_detach_request(x);
         restore_cluster_begin(x);
     }
+}
+
+/* The store would refuse such a record only after all objects, and with a migration's request
+ * spent. */
+enum err restore_check_fast_rows(struct restore *x)
+{
+    struct blob_record_header h;
+    if (x->kind == RESTORE_KEYS || cluster_version(x->b->a->cluster) >= COMMAND_WITH_FAST_ROWS ||
+        blob_record_parse(wire_bytes(x->keyring->record), BLOB_RECORD, &h) != ERR_OK ||
+        h.fast == 0) {
+        return ERR_OK;
+    }
+    (void)snprintf(x->text, sizeof x->text,
+                   "the keyring's generated passwords need cluster version %d: upgrade all "
+                   "members, end any hold with ringkeep cluster finalize, and repeat the command",
+                   COMMAND_WITH_FAST_ROWS);
+    return ERR_RELEASE;
 }
 
 enum err restore_scan(struct restore *x)

@@ -153,6 +153,9 @@ struct restore *restore_of(const struct admin_request *r);
 /* Answers the request while the job continues. */
 void restore_detach_request(struct restore *x);
 void restore_cluster_begin(struct restore *x);
+/* ERR_RELEASE if the keyring's record has fast rows, and the cluster version is too low for them.
+ */
+enum err restore_check_fast_rows(struct restore *x) MUST_USE;
 /* Restores the keyring's objects under x->label. On ERR_OK the request has been answered. */
 enum err restore_feed(struct restore *x, const char *label) MUST_USE;
 /* Puts a record from the core into x->keyring, along with its id, version and epoch. */

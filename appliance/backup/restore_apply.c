@@ -16,7 +16,6 @@
 #include "keyring/store/deleted.h"
 #include "keyring/store/query.h"
 #include "proto/epoch.h"
-#include "proto/version.h"
 #include "sks/blob.h"
 
 #include <command.pb-c.h>
@@ -773,26 +772,9 @@ enum err restore_take_record(struct restore *x, struct bytes record)
     return ERR_OK;
 }
 
-/* The store would refuse such a record only after all objects, and with a migration's request
- * spent. */
-static enum err check_fast_rows(struct restore *x)
-{
-    struct blob_record_header h;
-    if (x->kind == RESTORE_KEYS || cluster_version(x->b->a->cluster) >= COMMAND_WITH_FAST_ROWS ||
-        blob_record_parse(wire_bytes(x->keyring->record), BLOB_RECORD, &h) != ERR_OK ||
-        h.fast == 0) {
-        return ERR_OK;
-    }
-    (void)snprintf(x->text, sizeof x->text,
-                   "the keyring's generated passwords need cluster version %d: upgrade all "
-                   "members, end any hold with ringkeep cluster finalize, and repeat the command",
-                   COMMAND_WITH_FAST_ROWS);
-    return ERR_RELEASE;
-}
-
 enum err restore_feed(struct restore *x, const char *label)
 {
-    TRY(check_fast_rows(x));
+    TRY(restore_check_fast_rows(x));
     x->with_destroyed = admin_argument(x->request, "with_destroyed") != NULL;
     x->with_purged = admin_argument(x->request, "with_purged") != NULL;
     if (x->kind != RESTORE_COPY) {

@@ -10,6 +10,10 @@ from page import CO, DIR, MARKUP, PO, check, cli, confirm, has, password, rows, 
 NAME, TEXT = "-a/b?c é <i>", f" première ligne\n{MARKUP} "
 
 
+def has_form(*files):
+    sh('/usr/bin/python3 "$@"', Path(__file__).resolve().parents[1] / "vectors/fast_row.py", *files)
+
+
 def demo(command, *arguments):
     return sh('client --json --pin-file "$(pin demo)" ' + command + ' "$@"', *arguments)
 
@@ -36,7 +40,7 @@ def applications(page):
     page.press("Show the password")
     check("the page can also show the officer's password", officer in page.texts("pre"))
     page.secrets |= {officer, (DIR / "web/pin").read_text()}
-    sh('/usr/bin/python3 "$@"', Path(__file__).resolve().parents[1] / "vectors/fast_row.py", "web/pin", page.downloaded("web.officer.pin"))
+    has_form("web/pin", page.downloaded("web.officer.pin"))
     page.dismiss()
     web = '"$BUILD/ringkeep" --config web/ringkeep.conf --pin-file web/pin'
     same("the form's lines make a signature", sh(f"{web} key export-public web tls | openssl dgst -verify /dev/stdin -signature FILE.sig FILE"), "Verified OK")
@@ -64,6 +68,7 @@ def application_changes(page):
     def install(name):
         sh('rm -rf before && cp -a web before && mv "$1" . && ' + page.texts("pre")[0], page.downloaded(name))
         page.secrets |= {(DIR / "web/pin").read_text()}
+        has_form("web/pin")
         page.dismiss()
 
     officers = {**PO, "Keyring password": page.downloaded("web.officer.pin").read_text()}

@@ -32,7 +32,8 @@ t "its passwords have the form" generated 30 web/pin web.officer.pin
 t "they have fast rows" fast web "krso krco cu"
 t "a chosen password has none" fast demo ""
 t "the application signs" signs web
-t "the officer's password is wrong for the application" refused_text 4 'wrong password' as_app web key list web --pin-file web.officer.pin
+t "the officer's password is wrong for the application" refused_text 4 'wrong password' \
+    "$BUILD/ringkeep" key list web --config web/ringkeep.conf --pin-file web.officer.pin
 t "that attempt is counted" is "$(attempts web)" "krso=10 krco=10 cu=9"
 
 # -- rotations between both forms --
@@ -87,21 +88,21 @@ at_held() { held admin m1 "$@" --po-pin-file "$(held pin po)"; }
 held_co=(--co-pin-file "$(held pin co)")
 BIN=$BUILD/tests/older t "a cluster of the previous version is up" held with_backups
 t "it is upgraded under a hold" eval 'held po m1 cluster hold && held restart_alone'
-t "it gets an application" at_held app add early --key tls "${held_co[@]}"
+t "it gets an application" at_held app add early --key tls --out "$DIR/early" --officer-file "$DIR/early.officer.pin" "${held_co[@]}"
 t "the password has the form, and scrypt" eval 'generated 30 early/pin && held fast early "" && signs early'
 cp -p early.officer.pin copied
-t "role separation knows the form" refused_text 1 'another role' at_held app rotate early --new-pin-file copied
+t "role separation knows the form" refused_text 1 'another role' at_held app rotate early --out "$DIR/early" --new-pin-file "$DIR/copied"
 core_of() { "$@" admin m1 --json keyring request --out "$DIR/$RANDOM.request" | jq -r .core; }
-t "it requests a keyring" held admin m1 keyring request --out request
+t "it requests a keyring" held admin m1 keyring request --out "$DIR/request"
 t "the keyring is exported" admin m1 keyring export web --to request --out web.keyring --core "$(core_of held)" "${co[@]}"
-import() { held admin m1 keyring import web.keyring --core "$source" "${held_co[@]}"; }
+import() { held admin m1 keyring import "$DIR/web.keyring" --core "$source" "${held_co[@]}"; }
 source=$(core_of)
 t "the import waits for the version" refused_text 1 'generated passwords need cluster version' import
 t "the hold ends" at_held cluster finalize
 t "the same file is imported" import
 t "its application signs there" eval 'at_held keyring assign web early && cp -a early moved && cp web/pin moved && signs moved web'
 t "the early password still works" signs early
-t "its rotation makes it fast" eval 'at_held app rotate early && held fast early cu && signs early'
+t "its rotation makes it fast" eval 'at_held app rotate early --out "$DIR/early" && held fast early cu && signs early'
 
 # -- the whole cluster --
 new_member() {
