@@ -102,7 +102,7 @@ t "the hold ends" at_held cluster finalize
 t "the same file is imported" import
 t "its application signs there" eval 'at_held keyring assign web early && cp -a early moved && cp web/pin moved && signs moved web'
 t "the early password still works" signs early
-t "its rotation makes it fast" eval 'at_held app rotate early --out "$DIR/early" && held fast early cu && signs early'
+t "its rotation makes it fast" eval 'at_held app rotate early --keyring early --out "$DIR/early" && held fast early cu && signs early'
 
 # -- the whole cluster --
 new_member() {
