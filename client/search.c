@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "client.pb-c.h"
+#include "proto/key/pkcs11_numbers.h"
 #include "proto/wire.h"
 #include "client/base/text.h"
 #include "client/base/limits.h"
@@ -23,7 +24,8 @@ struct pager {
     const struct ringkeep_filter *filter; /* NULL selects all objects */
     bool linearizable;
     struct client_catalogue *into; /* receives the objects of the next page */
-    uint64_t last;                 /* the last handle received, or 0 */
+    uint64_t start;                /* the search begins above this handle */
+    uint64_t last;                 /* the last handle received, or `start` */
     struct client_age age;         /* of that object */
     bool more;
     uint64_t timeout_ms; /* 0 for the default */
@@ -37,7 +39,7 @@ static void fill_request(const struct pager *p, Ringkeep__Find *m)
     const struct ringkeep_filter *f = p->filter;
     m->has_after_handle = p->last != 0;
     m->after_handle = p->last;
-    m->has_linearizable = m->linearizable = p->last == 0 && p->linearizable;
+    m->has_linearizable = m->linearizable = p->last == p->start && p->linearizable;
     if (f == NULL) {
         m->has_uncached = m->uncached = true;
     } else if (f->object_id != NULL) {
@@ -55,7 +57,7 @@ static void fill_request(const struct pager *p, Ringkeep__Find *m)
 /* A listing is always confirmed, because its caller decides what is missing from it. */
 static unsigned flags_of(const struct pager *p)
 {
-    if (p->last != 0 || (p->filter != NULL && p->filter->local)) {
+    if (p->last != p->start || (p->filter != NULL && p->filter->local)) {
         return FRAME_LOCAL;
     }
     return p->filter == NULL || p->filter->confirm ? FRAME_CONFIRM : 0;
@@ -76,7 +78,7 @@ static enum err evaluate_page(struct pager *p, const struct client_request *r)
     if (reply->has_recovery_epoch && reply->recovery_epoch.len == ID_SIZE) {
         memcpy(recovery_epoch, reply->recovery_epoch.data, ID_SIZE);
     }
-    if (p->last == 0) {
+    if (p->last == p->start) {
         p->serial = r->serial;
         memcpy(p->recovery_epoch, recovery_epoch, ID_SIZE);
         p->into->changed = reply->changed_index;
@@ -166,6 +168,7 @@ struct visitor {
     ringkeep_object_cb cb;
     void *arg;
     bool stopped, answered;        /* answered: it has a match, or a confirmed miss */
+    uint64_t after;                /* objects up to this handle do not match */
     struct ringkeep_filter wanted; /* an all-zero filter matches every object */
 };
 
@@ -189,7 +192,8 @@ static bool visit(void *arg, const struct ringkeep_object *o)
 {
     struct visitor *v = arg;
     const struct ringkeep_filter *f = &v->wanted;
-    if ((f->object_id == NULL || memcmp(f->object_id, o->object_id, ID_SIZE) == 0) &&
+    if ((v->after == 0 || o->handle > v->after) &&
+        (f->object_id == NULL || memcmp(f->object_id, o->object_id, ID_SIZE) == 0) &&
         has_all(bytes_of(o->attributes, o->attributes_size),
                 bytes_of(f->attributes, f->attributes_size))) {
         v->answered = true;
@@ -215,6 +219,20 @@ enum err client_select(const struct client_catalogue *all,
     return ERR_OK;
 }
 
+static enum err visit_pages(struct ringkeep_client *c, struct pager *p, struct visitor *v)
+{
+    enum err e = ERR_OK;
+    for (p->more = true; e == ERR_OK && p->more && !v->stopped;) {
+        p->into = client_catalogue_make();
+        e = read_page(c, p);
+        if (e == ERR_OK) {
+            client_catalogue_each(p->into, visit, v);
+        }
+        client_catalogue_drop(p->into);
+    }
+    return e;
+}
+
 int ringkeep_list(struct ringkeep_client *c,
                   const uint8_t keyring_id[16],
                   bool linearizable,
@@ -224,18 +242,63 @@ int ringkeep_list(struct ringkeep_client *c,
     if (client_is_virtual(c, keyring_id)) {
         return (linearizable ? ringkeep_find_linearizable : ringkeep_find)(c, keyring_id, cb, arg);
     }
-    struct pager p = { .keyring_id = keyring_id, .linearizable = linearizable, .more = true };
+    struct pager p = { .keyring_id = keyring_id, .linearizable = linearizable };
+    return (int)visit_pages(c, &p, &(struct visitor){ .cb = cb, .arg = arg });
+}
+
+enum err client_search_pages(struct ringkeep_client *c,
+                             const uint8_t keyring_id[ID_SIZE],
+                             const struct client_search *search,
+                             ringkeep_object_cb cb,
+                             void *arg)
+{
+    BUF_SCOPED sent = { 0 };
+    struct client_catalogue *all = NULL;
     struct visitor v = { .cb = cb, .arg = arg };
-    enum err e = ERR_OK;
-    while (e == ERR_OK && p.more && !v.stopped) {
-        p.into = client_catalogue_make();
-        e = read_page(c, &p);
-        if (e == ERR_OK) {
-            client_catalogue_each(p.into, visit, &v);
-        }
-        client_catalogue_drop(p.into);
+    v.wanted.attributes = search->attributes.data;
+    v.wanted.attributes_size = search->attributes.size;
+    TRY(search_template(search->attributes, &sent));
+    if (search->owner.size > 0 && search->owner.size <= LIMIT_SEARCH_VALUE) {
+        TRY(template_put(&sent, CKA_OWNER, search->owner));
     }
-    return (int)e;
+    const struct ringkeep_filter filter = { .attributes = sent.data,
+                                            .attributes_size = sent.size,
+                                            .confirm = true };
+    struct pager p = { .keyring_id = keyring_id,
+                       .filter = &filter,
+                       .linearizable = search->linearizable,
+                       .start = search->after,
+                       .last = search->after };
+    const enum err e = visit_pages(c, &p, &v);
+    if (e != ERR_UNSUPPORTED && p.verdict != ERR_LOGIN_REQUIRED) {
+        return e;
+    }
+    v.after = p.last;
+    TRY((enum err)client_find_all(c, keyring_id, search->linearizable, true, &all));
+    client_catalogue_each(all, visit, &v);
+    client_catalogue_drop(all);
+    return ERR_OK;
+}
+
+enum err client_list_class(struct ringkeep_client *c,
+                           const uint8_t keyring_id[ID_SIZE],
+                           uint64_t class,
+                           bool linearizable,
+                           ringkeep_object_cb cb,
+                           void *arg)
+{
+    BUF_SCOPED list = { 0 };
+    TRY(template_put_u64(&list, CKA_CLASS, class));
+    if (!client_is_virtual(c, keyring_id)) {
+        const struct client_search search = { .attributes = buf_bytes(&list),
+                                              .linearizable = linearizable };
+        return client_search_pages(c, keyring_id, &search, cb, arg);
+    }
+    const struct ringkeep_filter filter = { .attributes = list.data,
+                                            .attributes_size = list.size,
+                                            .linearizable = linearizable,
+                                            .confirm = true };
+    return (enum err)ringkeep_find_filtered(c, keyring_id, &filter, cb, arg);
 }
 
 /* -- look-ups -------------------------------------------------------------------------------- */

@@ -18,6 +18,27 @@ enum err client_select(const struct client_catalogue *all,
                        struct bytes wanted,
                        struct client_catalogue *out) MUST_USE;
 
+/* Like ringkeep_find_matching in a real keyring, but page by page and only above a handle. */
+struct client_search {
+    struct bytes attributes;
+    struct bytes owner; /* if set, a member may omit the records of others (proto/stored/owner.h) */
+    uint64_t after;
+    bool linearizable;
+};
+enum err client_search_pages(struct ringkeep_client *c,
+                             const uint8_t keyring_id[ID_SIZE],
+                             const struct client_search *search,
+                             ringkeep_object_cb cb,
+                             void *arg) MUST_USE;
+
+/* Like ringkeep_list, for the objects of one class. It needs no cached list in a real keyring. */
+enum err client_list_class(struct ringkeep_client *c,
+                           const uint8_t keyring_id[ID_SIZE],
+                           uint64_t class,
+                           bool linearizable,
+                           ringkeep_object_cb cb,
+                           void *arg) MUST_USE;
+
 struct client_age {
     /* It starts at 1 or, for an object that was cloned, undeleted or restored individually, at the
      * core's time in microseconds. */

@@ -10,13 +10,24 @@
 #include "base/child.h"
 #include "base/file.h"
 #include "base/syserr.h"
+#include "keyring/store/query.h"
 #include "proto/envelope.h"
 #include "sks/blob.h"
+
+#include <command.pb-c.h>
+
+#define SORTED_OBJECTS 2000u /* a keyring with more is sorted only on request */
 
 static void reply_page(struct console_task *t, json_t *result)
 {
     paging_add_all(&t->paging, json_object_get(result, "rows"));
-    console_reply(t, paging_result(&t->paging));
+    json_t *page = paging_result(&t->paging);
+    if (json_object_get(t->in, "first") != NULL) {
+        console_put(page, "unsorted", json_true());
+        console_put(page, "more",
+                    json_boolean(t->paging.total > t->paging.offset + t->paging.limit));
+    }
+    console_reply(t, page);
 }
 
 /* Fills in the request's `labels`, an object whose names are object ids. */
@@ -166,6 +177,22 @@ static enum err open_files(struct console_task *t, const char *list)
     return ERR_OK;
 }
 
+/* Makes the names of the request's `labels` the file `in`. */
+static enum err put_ids(struct console_task *t)
+{
+    BUF_SCOPED ids = { 0 };
+    json_t *labels = json_object_get(t->in, "labels");
+    for (void *at = json_object_iter(labels); at != NULL; at = json_object_iter_next(labels, at)) {
+        uint8_t id[ID_SIZE];
+        if (hex_to(json_object_iter_key(at), id, ID_SIZE) == ERR_OK) {
+            TRY(buf_append(&ids, bytes_of_text(json_object_iter_key(at)), LIMIT_REST_BODY));
+            TRY(buf_append(&ids, bytes_of_text("\n"), LIMIT_REST_BODY));
+        }
+    }
+    console_put(t->in, "in", console_hex_of(buf_bytes(&ids)));
+    return ERR_OK;
+}
+
 static bool takes_name(const struct action *a)
 {
     return strstr(a->arguments, "name") != NULL;
@@ -226,12 +253,34 @@ static void on_recorded(struct console_task *t, json_t *result)
     console_call(t, "challenge", json_object(), on_challenge);
 }
 
+/* Labels are sealed, so sorting or searching them reads every key. If the browser accepts
+ * `any_order`, a large keyring is read only to the row after the page. */
+static void limit_reading(struct console_task *t, const char *keyring)
+{
+    STORE_VIEW_SCOPED *view = NULL;
+    ROW_SCOPED Ringkeep__KeyringRow *row = NULL;
+    struct paging *p = &t->paging;
+    uint8_t id[ID_SIZE];
+    (void)json_object_del(t->in, "first");
+    if (strcmp(t->tail, "list") == 0 && json_is_true(json_object_get(t->in, "any_order")) &&
+        p->search[0] == '\0' && store_view_open(t->c->a->store, &view) == ERR_OK &&
+        query_keyring_by_label(view, keyring, id) == ERR_OK &&
+        query_keyring(view, id, &row) == ERR_OK && row->object_count > SORTED_OBJECTS) {
+        console_put(t->in, "first", json_integer((json_int_t)(p->offset + p->limit + 1)));
+        p->sort[0] = '\0';
+        p->descending = false;
+    }
+}
+
 void console_keys(struct console_task *t)
 {
     const struct action *a = find_action(t->tail);
     const char *keyring = console_text(t->in, "keyring"), *name = console_text(t->in, "name");
     enum err e = ERR_NOTFOUND;
     if (a != NULL) {
+        e = a->reply == reply_labels ? put_ids(t) : ERR_OK;
+    }
+    if (e == ERR_OK) {
         e = open_files(t, a->files);
     }
     if (a == NULL) {
@@ -246,6 +295,7 @@ void console_keys(struct console_task *t)
         /* A list includes what applications have just written at other members. */
         console_put(t->in, "linearizable", json_true());
         console_put(t->in, "transit", json_true()); /* without it, `app list` is not a client's */
+        limit_reading(t, keyring);
         record(t, a, NULL, on_recorded);
     }
 }

@@ -9,6 +9,7 @@
 #include <command.pb-c.h>
 
 #include "appliance/limits.h"
+#include "proto/stored/owner.h"
 #include "proto/wire.h"
 
 static bool is_searchable(struct bytes list)
@@ -63,10 +64,13 @@ enum err find_filter_indexed(const struct request *r, bool *out)
 
 enum err find_filter_take_tags(struct find_filter *f, const struct core_reply *core)
 {
+    f->tags.by_owner = stored_owner_wanted(f->value).size > 0;
     for (unsigned i = 0; i < SEARCH_ATTRIBUTES; i++) {
         const struct bytes tags = core->section[i];
+        const bool wanted =
+            search_value(f->value, i).size > 0 || (i == SEARCH_ID && f->tags.by_owner);
         if (tags.size % SEARCH_TAG != 0 || tags.size > sizeof f->tags.tag[i] ||
-            (tags.size == 0) != (search_value(f->value, i).size == 0)) {
+            (tags.size > 0) != wanted) {
             return ERR_PROTOCOL;
         }
         f->tags.count[i] = (unsigned)(tags.size / SEARCH_TAG);

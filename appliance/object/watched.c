@@ -56,7 +56,8 @@ static void note_rotation(struct request *r, const Ringkeep__Uses *note)
     m.due_s = note->due_s;
     rows_put_be64(due, m.due_s);
     const struct rows_key key = rows_key_number(wire_bytes(m.keyring_id), m.handle);
-    if (r->session.role == ROLE_CU) { /* it cannot set a schedule, so it must not hide one */
+    /* Who cannot set a schedule must not hide one. */
+    if (r->session.role == ROLE_CU || !session_sees_private(&r->session)) {
         request_fail(r, ERR_ROLE);
     } else if (is_stored(r, STORE_ROTATIONS, rows_key_bytes(&key), bytes_of(due, sizeof due))) {
         request_reply_empty(r, ERR_OK, NULL);

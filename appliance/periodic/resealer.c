@@ -315,6 +315,8 @@ static void wake(struct resealer *s, const struct store_view *view, const uint8_
 
 /* -- key records that a release up to 0.6.0 has indexed (proto/key/search.h) -- */
 
+#define REVIEW_RECORDS 16384u /* for one request; until all are seen, clients read every record */
+
 struct review_pass {
     struct resealer *resealer;
     const struct store_view *view;
@@ -327,7 +329,7 @@ static enum err review_record(void *arg, const uint8_t object_id[ID_SIZE], uint6
 {
     struct review_pass *p = arg;
     struct bytes tags;
-    REQUIRE(p->seen < LIMIT_RESEAL_SCAN, ERR_FULL);
+    REQUIRE(p->seen < REVIEW_RECORDS, ERR_FULL);
     p->seen++;
     TRY(tags_get(p->view, p->keyring_id, handle, &tags));
     REQUIRE(tags.size == SEARCH_TAGS, ERR_CORRUPT);

@@ -8,6 +8,7 @@
 #include <openssl/bio.h>
 #include <openssl/bn.h>
 #include <openssl/core_names.h>
+#include <openssl/ec.h>
 #include <openssl/evp.h>
 #include <openssl/objects.h>
 #include <openssl/param_build.h>
@@ -54,7 +55,9 @@ enum err keyparts_seeded(const char *name, struct bytes seed, struct keyfile_ite
     return keyparts_key(key, true, out);
 }
 
-static enum err write_pqc_public(const struct keyfile_public *key, BIO *bio)
+/* Writes a key whose public value is a plain string of bytes. For an EC key, `params` names the
+ * curve, and otherwise the algorithm. This avoids OpenSSL's slow encoders. */
+static enum err write_plain_public(const struct keyfile_public *key, bool is_ec, BIO *bio)
 {
     const unsigned char *at = key->params.data;
     ASN1_OBJECT *oid = d2i_ASN1_OBJECT(NULL, &at, (long)key->params.size);
@@ -62,7 +65,9 @@ static enum err write_pqc_public(const struct keyfile_public *key, BIO *bio)
     unsigned char *point = OPENSSL_memdup(key->point.data, key->point.size);
     const bool set =
         oid != NULL && info != NULL && point != NULL &&
-        X509_PUBKEY_set0_param(info, oid, V_ASN1_UNDEF, NULL, point, (int)key->point.size) == 1;
+        X509_PUBKEY_set0_param(info, is_ec ? OBJ_nid2obj(NID_X9_62_id_ecPublicKey) : oid,
+                               is_ec ? V_ASN1_OBJECT : V_ASN1_UNDEF, is_ec ? oid : NULL, point,
+                               (int)key->point.size) == 1;
     if (!set) {
         ASN1_OBJECT_free(oid);
         OPENSSL_free(point);
@@ -241,10 +246,15 @@ enum err x509_keyfile_public_pem(const struct keyfile_public *key, struct buf *o
         return ERR_NOMEM;
     }
     if (key_material_is_pqc_oid(buf_bytes(&key->params))) {
-        TRY(write_pqc_public(key, bio));
+        TRY(write_plain_public(key, false, bio));
     } else {
-        TRY(keyparts_public(key, &pkey));
-        REQUIRE(PEM_write_bio_PUBKEY(bio, pkey) == 1, ERR_CRYPTO);
+        TRY(keyparts_public(key, &pkey)); /* this also checks a point */
+        if (EVP_PKEY_is_a(pkey, "EC") && key->point.size > 0 &&
+            key->point.data[0] == POINT_CONVERSION_UNCOMPRESSED) {
+            TRY(write_plain_public(key, true, bio));
+        } else {
+            REQUIRE(PEM_write_bio_PUBKEY(bio, pkey) == 1, ERR_CRYPTO);
+        }
     }
     const long size = BIO_get_mem_data(bio, &text);
     return buf_append(out, bytes_of(text, (size_t)size), PART_MAX);

@@ -9,6 +9,7 @@
 #include "base/text.h"
 #include "client/base/limits.h"
 #include "cli/earlier_file.h"
+#include "client/search.h"
 #include "proto/key/pkcs11_numbers.h"
 #include "proto/key/template.h"
 
@@ -130,7 +131,8 @@ static enum err fetch(const struct record_store *store, struct bytes id, struct 
 {
     BUF_SCOPED wanted = { 0 };
     if (id.size == 0) {
-        TRY((enum err)ringkeep_list(store->client, store->keyring_id, false, take_object, out));
+        TRY(client_list_class(store->client, store->keyring_id, CKO_CERTIFICATE, false, take_object,
+                              out));
     } else {
         TRY(template_put(&wanted, CKA_ID, id));
         TRY((enum err)ringkeep_find_matching(store->client, store->keyring_id, wanted.data,

@@ -5,13 +5,16 @@
 
 #include "base/os/command.h"
 #include "base/parse.h"
+#include "base/text.h"
 #include "cli/format.h"
 #include "cli/key/summary.h"
 #include "cli/screen.h"
 #include "cli/table.h"
+#include "client/link/internal.h"
 #include "proto/key/pkcs11_numbers.h"
 
 #define CELL 256u
+#define IDS_FILE ((size_t)1 << 20) /* bytes of --in */
 
 /* Where the brief table shows a value. A note is a line below the key's row. */
 enum position { COLUMN, IF_NOT_KEY, NOTE, VERBOSE };
@@ -232,18 +235,22 @@ static void print_table(struct cli *s, const struct table *t)
     } else {
         print_full(s, t);
     }
-    if (k->inventory.count > k->count && !t->only_unused && output_is_terminal(s)) {
+    if (k->inventory.count > k->count && !t->only_unused && k->first == 0 &&
+        output_is_terminal(s)) {
         (void)fprintf(s->out, "\nAdd --objects to list each object (%zu in all).\n",
                       k->inventory.count);
     }
 }
 
-static enum err read_uses(struct key_listing *l, struct ringkeep_client *c, const uint8_t *id)
+static enum err read_uses(struct key_listing *l,
+                          struct ringkeep_client *c,
+                          const uint8_t *id,
+                          struct bytes objects)
 {
     struct client_uses *uses = l->uses;
     struct cli *s = l->s;
     char date[FORMAT_TIME_SIZE];
-    TRY(client_uses_read(c, id, bytes_of(NULL, 0), uses));
+    TRY(client_uses_read(c, id, objects, uses));
     key_uses_warn(s, uses);
     if (s->options.verbose && !uses->counted) {
         cli_remark(s,
@@ -337,13 +344,19 @@ static void keep_unused(struct key_listing *l, const struct table *t)
 static enum err list_keys(struct key_listing *l,
                           struct ringkeep_client *c,
                           const uint8_t *id,
-                          uint64_t unused_s)
+                          uint64_t unused_s,
+                          size_t first)
 {
-    KEY_SUMMARIES_SCOPED k = { .for_terminal = output_is_terminal(l->s) };
+    BUF_SCOPED objects = { 0 };
+    KEY_SUMMARIES_SCOPED k = { .first = first, .for_terminal = output_is_terminal(l->s) };
     const struct table t = { &k, l->uses, l->s->options.unused != NULL, unused_s };
     TRY(key_summaries_read(c, id, l->s->options.linearizable, &k));
+    for (size_t i = 0; i < k.inventory.count && first > 0; i++) {
+        TRY(buf_append(&objects, bytes_of(k.inventory.item[i].id, ID_SIZE),
+                       k.inventory.count * ID_SIZE));
+    }
     /* Uses are read second, or a key that arrives in between would pass for an old, unused one. */
-    TRY(read_uses(l, c, id));
+    TRY(read_uses(l, c, id, buf_bytes(&objects)));
     if (t.only_unused) {
         keep_unused(l, &t);
     }
@@ -359,14 +372,58 @@ static enum err list_keys(struct key_listing *l,
     return ERR_OK;
 }
 
-static enum err list_objects(struct key_listing *l, struct ringkeep_client *c, const uint8_t *id)
+struct counted {
+    struct key_listing *listing;
+    size_t left;
+};
+
+static bool list_counted(void *arg, const struct ringkeep_object *o)
 {
+    struct counted *x = arg;
+    return key_listing_object(x->listing, o) && --x->left > 0;
+}
+
+static enum err list_given(struct key_listing *l, struct ringkeep_client *c, const uint8_t *id)
+{
+    BUF_SCOPED text = { 0 };
+    BUF_SCOPED ids = { 0 };
+    struct cli *s = l->s;
+    const char *why = NULL;
+    TRY(cli_file_read(s, s->options.in, IDS_FILE, &text));
+    bool valid = text.size == 0 || text_clean(&text, IDS_FILE, &why) == ERR_OK;
+    TRY(buf_append(&text, bytes_of("", 1), IDS_FILE + 1));
+    char *rest = NULL;
+    for (const char *word = strtok_r((char *)text.data, " \t\r\n", &rest); word != NULL && valid;
+         word = strtok_r(NULL, " \t\r\n", &rest)) {
+        uint8_t object[ID_SIZE];
+        valid = hex_to(word, object, ID_SIZE) == ERR_OK &&
+                buf_append(&ids, bytes_of(object, ID_SIZE), IDS_FILE) == ERR_OK;
+    }
+    REQUIRE(valid,
+            cli_error(s, ERR_USAGE, "key list: --in takes a file with one object id on each line"));
+    enum err e = s->options.verbose ? read_uses(l, c, id, buf_bytes(&ids)) : ERR_OK;
+    l->rows = key_listing_begin(s).rows;
+    for (size_t at = 0; at < ids.size && e == ERR_OK; at += ID_SIZE) {
+        const struct ringkeep_filter filter = { .object_id = ids.data + at,
+                                                .linearizable = s->options.linearizable && at == 0,
+                                                .local = s->options.linearizable && at > 0 };
+        e = (enum err)ringkeep_find_filtered(c, id, &filter, key_listing_object, l);
+    }
+    key_listing_end(l, e == ERR_OK);
+    return cli_checked_as(s, e, "key list");
+}
+
+static enum err list_objects(struct key_listing *l,
+                             struct ringkeep_client *c,
+                             const uint8_t *id,
+                             size_t first)
+{
+    struct counted x = { l, first > 0 ? first : SIZE_MAX };
     if (l->s->options.verbose) {
-        TRY(read_uses(l, c, id));
+        TRY(read_uses(l, c, id, bytes_of(NULL, 0)));
     }
     l->rows = key_listing_begin(l->s).rows;
-    const enum err e =
-        (enum err)ringkeep_list(c, id, l->s->options.linearizable, key_listing_object, l);
+    const enum err e = (enum err)ringkeep_list(c, id, l->s->options.linearizable, list_counted, &x);
     key_listing_end(l, e == ERR_OK);
     return e;
 }
@@ -376,7 +433,7 @@ enum err cli_key_list(struct cli *s)
     CLIENT_SCOPED *c = NULL;
     CLIENT_USES_SCOPED uses = { 0 };
     json_auto_t *fields = json_object();
-    uint64_t unused_s = 0;
+    uint64_t unused_s = 0, first = 0;
     uint8_t id[ID_SIZE];
     const struct cli_options *o = &s->options;
     struct key_listing l = { .s = s, .fields = fields, .streams = true };
@@ -390,16 +447,30 @@ enum err cli_key_list(struct cli *s)
         return cli_error(s, ERR_USAGE, "invalid --unused '%.64s'; give a period such as 12h or 90d",
                          o->unused);
     }
+    if (o->first != NULL && (!decimal_parse(o->first, LIMIT_OBJECTS_PER_KEYRING, &first) ||
+                             first == 0 || o->unused != NULL)) {
+        return cli_error(s, ERR_USAGE,
+                         "key list: --first takes a number from 1 to %u, and no --unused",
+                         LIMIT_OBJECTS_PER_KEYRING);
+    }
+    if (o->in != NULL && (o->keys || o->unused != NULL || first > 0)) {
+        return cli_error(s, ERR_USAGE,
+                         "key list: --in selects objects; omit --keys, --unused and --first");
+    }
     TRY(key_use_keyring(s, &c, id));
-    const bool by_key = o->keys || o->unused != NULL || (!o->objects && output_is_terminal(s));
+    const bool by_key =
+        o->keys || o->unused != NULL || (!o->objects && o->in == NULL && output_is_terminal(s));
     if (by_key || o->verbose) {
         l.uses = &uses;
     }
+    if (o->in != NULL) {
+        return list_given(&l, c, id);
+    }
     enum err e;
     if (by_key) {
-        e = list_keys(&l, c, id, unused_s);
+        e = list_keys(&l, c, id, unused_s, (size_t)first);
     } else {
-        e = list_objects(&l, c, id);
+        e = list_objects(&l, c, id, (size_t)first);
     }
     return cli_checked_as(s, e, "key list");
 }

@@ -9,6 +9,7 @@
 #include "cli/key/owner.h"
 #include "cli/key/template.h"
 #include "client/base/limits.h"
+#include "client/search.h"
 #include "proto/key/pkcs11_numbers.h"
 
 #define PUBLIC_SCOPED __attribute__((cleanup(x509_keyfile_drop_public))) struct keyfile_public
@@ -109,9 +110,13 @@ static enum err find_relatives(struct cli *s,
         return ERR_OK;
     }
     TRY(public_key_of(own, &f->public_key));
-    enum err e = (enum err)ringkeep_list(c, keyring_id, true, note_relative, f);
-    if (e == ERR_OK) {
-        e = f->error;
+    static const uint64_t classes[] = { CKO_PUBLIC_KEY, CKO_CERTIFICATE, CKO_PRIVATE_KEY };
+    enum err e = ERR_OK;
+    for (size_t i = 0; i < sizeof classes / sizeof classes[0] && e == ERR_OK; i++) {
+        e = client_list_class(c, keyring_id, classes[i], true, note_relative, f);
+        if (e == ERR_OK) {
+            e = f->error;
+        }
     }
     if (e == ERR_OK && f->count == 0 && class_of(own) == CKO_PRIVATE_KEY) {
         cli_remark(s, "no public key was found for this key; if it has one, repeat the command "

@@ -8,9 +8,11 @@
 
 #include "base/os/command.h"
 #include "cli/format.h"
+#include "cli/key/first.h"
 #include "cli/key/held.h"
 #include "client/guard.h"
 #include "client/named/record.h"
+#include "client/named/scan.h"
 #include "proto/key/pkcs11_numbers.h"
 #include "proto/key/restriction.h"
 #include "proto/key/template.h"
@@ -67,24 +69,38 @@ static bool take_object(void *arg, const struct ringkeep_object *o)
     return r->error == ERR_OK;
 }
 
-/* Reads a named key's record. A damaged or deleted one is skipped, so that the rest are listed. */
-static enum err read_state(struct ringkeep_client *c,
-                           const uint8_t *keyring_id,
-                           struct inventory_item *item)
+struct states {
+    struct inventory *v;
+    size_t next; /* the item after the last record that was read */
+};
+
+/* A damaged or deleted record is skipped, so that the rest are listed. */
+static enum err take_state(void *arg, size_t index, enum err e, struct bytes value)
 {
-    uint8_t stored[ID_SIZE + STORED_VALUE_MAX];
-    size_t size = sizeof stored;
-    struct bytes value;
-    enum err e = (enum err)ringkeep_reveal(
-        c, keyring_id, &(struct ringkeep_key){ .object_id = item->id }, stored, &size);
-    if (e == ERR_OK) {
-        e = stored_record_value(item->id, bytes_of(stored, size), &value);
+    struct states *x = arg;
+    (void)index;
+    while (x->v->item[x->next].kind != STORED_KEY_STATE) {
+        x->next++;
     }
-    if (e == ERR_NOTFOUND || e == ERR_BAD_CONTENT || e == ERR_TOO_LARGE) {
+    struct inventory_item *item = &x->v->item[x->next++];
+    if (e == ERR_NOTFOUND || e == ERR_BAD_CONTENT || e == ERR_TOO_LARGE ||
+        value.size > STORED_VALUE_MAX) {
         return ERR_OK;
     }
     TRY(e);
     return buf_append(&item->value, value, STORED_VALUE_MAX);
+}
+
+/* Reads the records of the named keys. */
+static enum err read_states(const struct record_store *store, struct inventory *v)
+{
+    BUF_SCOPED ids = { 0 };
+    for (size_t i = 0; i < v->count; i++) {
+        if (v->item[i].kind == STORED_KEY_STATE) {
+            TRY(buf_append(&ids, bytes_of(v->item[i].id, ID_SIZE), v->count * ID_SIZE));
+        }
+    }
+    return record_read_values(store, buf_bytes(&ids), take_state, &(struct states){ .v = v });
 }
 
 /* Reads the KMIP records of the keys whose value a client can have. */
@@ -129,22 +145,33 @@ enum err key_summaries_read(struct ringkeep_client *c,
                             struct key_summaries *out)
 {
     CLIENT_GUARDS_SCOPED guards = { 0 };
+    BUF_SCOPED heads = { 0 };
     struct reading r = { out, &guards, ERR_OK };
     struct inventory *v = &out->inventory;
     TRY(client_guards_read(c, keyring_id, &guards));
-    TRY(record_list_objects(&(struct record_store){ c, keyring_id }, linearizable, take_object,
-                            &r));
-    TRY(r.error);
-    for (size_t i = 0; i < v->count; i++) {
-        if (v->item[i].kind == STORED_KEY_STATE) {
-            TRY(read_state(c, keyring_id, &v->item[i]));
-        }
+    if (out->first > 0) {
+        const struct key_first q = { out->first, linearizable, take_object, &r };
+        TRY(key_first_read(&(struct record_store){ c, keyring_id }, &q, &heads));
+    } else {
+        TRY(record_list_objects(&(struct record_store){ c, keyring_id }, linearizable, take_object,
+                                &r));
     }
+    TRY(r.error);
+    TRY(read_states(&(struct record_store){ c, keyring_id }, v));
     TRY(inventory_group(v));
     read_custodies(&(struct record_store){ c, keyring_id }, out);
     out->order = calloc(v->count + 1, sizeof *out->order);
     if (out->order == NULL) {
         return ERR_NOMEM;
+    }
+    for (size_t at = 0; at < heads.size && out->count < v->count; at += ID_SIZE) {
+        const struct inventory_item *head = inventory_find(v, heads.data + at);
+        if (head != NULL && has_row(head)) {
+            out->order[out->count++] = (size_t)(head - v->item);
+        }
+    }
+    if (out->first > 0) {
+        return ERR_OK;
     }
     for (size_t i = 0; i < v->count; i++) {
         if (has_row(&v->item[i])) {

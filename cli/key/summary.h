@@ -11,6 +11,7 @@ struct key_summaries {
     struct buf details; /* one entry for each inventory item */
     size_t *order;      /* indexes of the items that get a row, sorted by name */
     size_t count;
+    size_t first; /* unless 0, only so many are read (cli/key/first.h), and they are not sorted */
     bool for_terminal; /* the rows are worded for people, not for scripts */
 };
 void key_summaries_drop(struct key_summaries *k);

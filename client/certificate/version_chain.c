@@ -8,18 +8,69 @@
 #include "base/limits.h"
 #include "client/base/text.h"
 #include "client/entry/entry.h"
+#include "client/link/catalogue.h"
+#include "client/link/internal.h"
 #include "client/transaction.h"
+#include "proto/key/pkcs11_numbers.h"
+#include "proto/key/template.h"
 
-enum err version_chain_get(const struct record_store *s,
-                           const struct ringkeep_named_version *v,
-                           struct buf *pem)
+#define SINGLE_SEARCHES 32u /* so few versions do not repay a list of all certificates */
+
+void version_chains_drop(struct version_chains *x)
 {
-    const struct entry_store entries = { .client = s->client, .keyring_id = s->keyring_id };
+    entry_index_drop(&x->names);
+}
+
+/* C applications often store a label with a terminating NUL. */
+static struct bytes name_of(struct bytes attributes, uint32_t type)
+{
+    struct bytes name = template_value_or_empty(attributes, type);
+    while (name.size > 1 && name.data[name.size - 1] == '\0') {
+        name.size--;
+    }
+    return name;
+}
+
+static bool take_names(void *arg, const struct ringkeep_object *o)
+{
+    struct version_chains *x = arg;
+    const struct bytes list = bytes_of(o->attributes, o->attributes_size);
+    x->surveyed = entry_index_add(&x->names, CKA_ID, name_of(list, CKA_ID), NULL) == ERR_OK &&
+                  entry_index_add(&x->names, CKA_LABEL, name_of(list, CKA_LABEL), NULL) == ERR_OK;
+    return x->surveyed;
+}
+
+enum err version_chains_prepare(struct version_chains *x, size_t versions)
+{
+    BUF_SCOPED list = { 0 };
+    struct client_catalogue *found = NULL;
+    if (versions <= SINGLE_SEARCHES) {
+        return ERR_OK;
+    }
+    TRY(template_put_u64(&list, CKA_CLASS, CKO_CERTIFICATE));
+    const struct ringkeep_filter filter = { .attributes = list.data,
+                                            .attributes_size = list.size,
+                                            .confirm = true };
+    const int e = ringkeep_look_up(x->store.client, x->store.keyring_id, &filter, &found);
+    REQUIRE(e == ERR_OK || e == ERR_UNSUPPORTED, (enum err)e); /* there may be too many */
+    x->surveyed = e == ERR_OK;
+    if (x->surveyed) {
+        client_catalogue_each(found, take_names, x);
+    }
+    ringkeep_check_end(found);
+    return ERR_OK;
+}
+
+enum err version_chain_get(const struct version_chains *x, struct bytes key, struct buf *pem)
+{
+    const struct entry_store entries = { .client = x->store.client,
+                                         .keyring_id = x->store.keyring_id };
     ENTRY_CHAIN_SCOPED chain = { 0 };
-    BUF_SCOPED key = { 0 };
-    struct ringkeep_object o;
-    TRY(record_find(s, v->key_id, 0, &key, &o));
-    TRY(entry_chain_get(&entries, buf_bytes(&key), false, &chain));
+    if (x->surveyed && entry_index_find(&x->names, CKA_ID, name_of(key, CKA_ID)) == NULL &&
+        entry_index_find(&x->names, CKA_LABEL, name_of(key, CKA_LABEL)) == NULL) {
+        return ERR_OK;
+    }
+    TRY(entry_chain_get(&entries, key, false, &chain));
     for (size_t i = 0; i < chain.count; i++) {
         TRY(x509_append_pem(X509_KIND_CERTIFICATE, buf_bytes(&chain.link[i].der), pem));
     }

@@ -4,11 +4,23 @@
 #ifndef RINGKEEP_CLIENT_CERTIFICATE_VERSION_CHAIN_H
 #define RINGKEEP_CLIENT_CERTIFICATE_VERSION_CHAIN_H
 
+#include "client/entry/index.h"
 #include "client/named/import.h"
 
-/* Appends the chain, leaf first and without a final newline, or nothing if there is none. */
-enum err version_chain_get(const struct record_store *s,
-                           const struct ringkeep_named_version *v,
+/* Knows which versions cannot have a chain, so that reading many needs no search for each. */
+struct version_chains {
+    struct record_store store;
+    bool surveyed;
+    struct entry_index names; /* the labels and ids of all certificates */
+};
+void version_chains_drop(struct version_chains *x);
+#define VERSION_CHAINS_SCOPED __attribute__((cleanup(version_chains_drop))) struct version_chains
+/* Prepares *x, which has only its store, for reading this many versions. */
+enum err version_chains_prepare(struct version_chains *x, size_t versions) MUST_USE;
+/* Appends the chain of the key with these attributes, leaf first and without a final newline, or
+ * nothing if there is none. */
+enum err version_chain_get(const struct version_chains *x,
+                           struct bytes key,
                            struct buf *pem) MUST_USE;
 /* ERR_DATA_INVALID unless the text has only certificates, one of them for this version. */
 enum err version_chain_set(const struct record_store *s,

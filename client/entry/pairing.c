@@ -155,6 +155,9 @@ static enum err name_leaf(struct entry_plan *p)
 static enum err pair_with_stored(struct entry_plan *p)
 {
     TRY(entry_search_all(&p->view, &p->wanted));
+    for (struct entry_object *o = p->object; o < p->object + p->count; o++) {
+        TRY(entry_search(&p->view, o, CKA_LABEL)); /* a secret key may have it */
+    }
     p->leaf = p->object;
     for (struct entry_object *o = p->object; o < p->object + p->count; o++) {
         TRY(find_stored_key(p, o));

@@ -9,6 +9,7 @@
 #include "base/crypt/x509_chain.h"
 #include "base/text.h"
 #include "client.pb-c.h"
+#include "client/search.h"
 #include "proto/wire.h"
 #include "client/base/limits.h"
 #include "client/base/public_key.h"
@@ -257,11 +258,18 @@ static enum err add_staged(struct entry_view *v)
 
 enum err entry_search_all(struct entry_view *v, const struct entry_index *wanted)
 {
+    static const uint64_t classes[] = { CKO_PRIVATE_KEY, CKO_PUBLIC_KEY, CKO_CERTIFICATE };
+    enum err e = ERR_OK;
     v->wanted = wanted;
-    const int e = ringkeep_list(v->store->client, v->store->keyring_id, true, take_found, v);
+    for (size_t i = 0; i < sizeof classes / sizeof classes[0] && e == ERR_OK; i++) {
+        e = client_list_class(v->store->client, v->store->keyring_id, classes[i], true, take_found,
+                              v);
+        if (e == ERR_OK) {
+            e = v->error;
+        }
+    }
     v->wanted = NULL;
-    TRY((enum err)e);
-    TRY(v->error);
+    TRY(e);
     return add_staged(v);
 }
 

@@ -74,7 +74,8 @@ enum err entry_search(struct entry_view *v, const struct entry_object *o, uint32
 enum err entry_fetch(struct entry_view *v,
                      const uint8_t id[ID_SIZE],
                      struct entry_object **out) MUST_USE;
-/* Adds every certificate, and the keys whose label or entry_public is in `wanted`. */
+/* Adds every certificate, and the private and public keys whose label or entry_public is in
+ * `wanted`. */
 enum err entry_search_all(struct entry_view *v, const struct entry_index *wanted) MUST_USE;
 
 struct entry_creation {

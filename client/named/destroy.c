@@ -9,6 +9,7 @@
 #include "client/base/text.h"
 #include "client/link/internal.h"
 #include "client/named/revocation.h"
+#include "client/named/shared.h"
 #include "client/ops.h"
 #include "client/transaction.h"
 #include "proto/key/pkcs11_numbers.h"
@@ -85,7 +86,7 @@ static enum err check_owner(const void *inventory, const char *name, struct byte
 
 enum err named_check_deletions(const struct record_store *s, const struct inventory *v)
 {
-    bool ungrouped = false;
+    BUF_SCOPED ungrouped = { 0 };
     if (ringkeep_login_role(s->client, s->keyring_id) == RINGKEEP_ROLE_CU) {
         client_text_set("the CU role cannot destroy stored objects: log in as the KRCO");
         return ERR_ROLE;
@@ -99,9 +100,11 @@ enum err named_check_deletions(const struct record_store *s, const struct invent
         if (head->kind == STORED_KEY_STATE) {
             TRY(check_allowed(bytes_of_text(head->name), buf_bytes(&head->value)));
         }
-        ungrouped = ungrouped || is_ungrouped(item);
+        if (is_ungrouped(item)) {
+            TRY(buf_append(&ungrouped, bytes_of(item->id, ID_SIZE), v->count * ID_SIZE));
+        }
     }
-    if (!ungrouped) {
+    if (ungrouped.size == 0 || named_are_ordinary(s, buf_bytes(&ungrouped))) {
         return ERR_OK;
     }
     return named_each_record(s, check_owner, v);

@@ -7,8 +7,8 @@
 #include <sys/param.h>
 
 #include "client/base/text.h"
-#include "client/batch.h"
 #include "client/guard.h"
+#include "client/named/scan.h"
 #include "client/route.h"
 #include "proto/key/pkcs11_numbers.h"
 #include "proto/key/restriction.h"
@@ -277,96 +277,23 @@ enum err named_selected_ids(const struct inventory *v, struct buf *ids)
 
 /* -- all named keys -- */
 
-/* The first records are read singly, so that a small keyring needs no queue. */
-#define SINGLE_READS 16u
-#define PAGE_RECORDS 64u
-
 struct record_visit {
-    const struct record_store *store;
     named_record_cb cb;
     const void *arg;
-    enum err error;
-    size_t listed, waiting;
-    char name[PAGE_RECORDS][RINGKEEP_NAME_MAX + 1]; /* of the records that wait to be read */
 };
 
-/* In a real keyring, the listing has found the record already, which saves a request. */
-static enum err read_listed(const struct record_store *s,
-                            struct ringkeep_record record,
-                            struct buf *value)
+static enum err visit_record(void *arg,
+                             const struct ringkeep_record *record,
+                             enum err e,
+                             struct bytes value)
 {
-    uint8_t id[ID_SIZE];
-    if (client_is_virtual(s->client, s->keyring_id)) {
-        return (enum err)ringkeep_record_get(s->client, s->keyring_id, &record, 0,
-                                             (struct ringkeep_data *)value);
-    }
-    record_id_of_key(record.name, id);
-    return record_read_value(s, id, bytes_of(NULL, 0), value);
-}
-
-static enum err visit_value(const struct record_visit *x,
-                            const char *name,
-                            enum err e,
-                            struct bytes value)
-{
-    if (e == ERR_OK) {
-        return x->cb(x->arg, name, value);
-    }
-    REQUIRE(e == ERR_BAD_CONTENT || e == ERR_NOTFOUND, e);
-    return ERR_OK;
-}
-
-static enum err visit_revealed(const struct record_visit *x,
-                               const char *name,
-                               const struct client_value *item)
-{
-    struct bytes value = { 0 };
-    enum err e = item->error;
-    if (e == ERR_OK) {
-        e = stored_record_value(item->id, buf_bytes(&item->value), &value);
-    }
-    return visit_value(x, name, e, value);
-}
-
-static enum err visit_waiting(struct record_visit *x)
-{
-    struct client_value page[PAGE_RECORDS] = { 0 };
-    for (size_t i = 0; i < x->waiting; i++) {
-        record_id_of_key(x->name[i], page[i].id);
-    }
-    enum err e = client_reveal_many(x->store->client, x->store->keyring_id, page, x->waiting);
-    for (size_t i = 0; i < x->waiting; i++) {
-        if (e == ERR_OK) {
-            e = visit_revealed(x, x->name[i], &page[i]);
-        }
-        buf_drop(&page[i].value);
-    }
-    x->waiting = 0;
-    return e;
-}
-
-static bool visit_record(void *arg, const struct ringkeep_record *listed)
-{
-    struct record_visit *x = arg;
-    x->listed++;
-    if (x->listed <= SINGLE_READS || client_is_virtual(x->store->client, x->store->keyring_id)) {
-        BUF_SCOPED value = { 0 };
-        const enum err e = read_listed(x->store, *listed, &value);
-        x->error = visit_value(x, listed->name, e, buf_bytes(&value));
-    } else {
-        (void)snprintf(x->name[x->waiting++], sizeof x->name[0], "%s", listed->name);
-    }
-    if (x->waiting == PAGE_RECORDS) {
-        x->error = visit_waiting(x);
-    }
-    return x->error == ERR_OK;
+    const struct record_visit *x = arg;
+    return e == ERR_OK ? x->cb(x->arg, record->name, value) : ERR_OK;
 }
 
 enum err named_each_record(const struct record_store *s, named_record_cb cb, const void *arg)
 {
-    struct record_visit x = { .store = s, .cb = cb, .arg = arg };
-    TRY((enum err)ringkeep_record_list(s->client, s->keyring_id, RECORD_SPACE_KEYS, 0, visit_record,
-                                       &x));
-    TRY(x.error);
-    return x.waiting > 0 ? visit_waiting(&x) : ERR_OK;
+    struct record_visit x = { cb, arg };
+    return record_scan(
+        s, &(struct record_scan){ .space = RECORD_SPACE_KEYS, .cb = visit_record, .arg = &x });
 }

@@ -17,6 +17,8 @@
 
 #include "client.pb-c.h"
 #include "base/string_copy.h"
+#include "client/named/scan.h"
+#include "client/search.h"
 #include "proto/wire.h"
 #include "client/base/text.h"
 #include "client/cluster_version.h"
@@ -611,6 +613,36 @@ enum err record_names_read(const struct record_store *s, unsigned flags, struct 
     filter.attributes_size = list.size;
     filter.confirm = !filter.local;
     TRY((enum err)ringkeep_find_filtered(s->client, s->keyring_id, &filter, take_name, n));
+    TRY(n->error);
+    return check_login(s);
+}
+
+struct selection {
+    struct record_names *names;
+    size_t max;
+};
+
+static bool take_selected(void *arg, const struct ringkeep_object *o)
+{
+    const struct selection *x = arg;
+    return take_name(x->names, o) && x->names->rows.size / sizeof(struct ringkeep_record) < x->max;
+}
+
+enum err record_names_select(const struct record_store *s,
+                             const struct record_scan *scan,
+                             size_t max,
+                             struct record_names *n)
+{
+    BUF_SCOPED list = { 0 };
+    TRY(space_template(n->space, &list));
+    const struct client_search search = {
+        .attributes = buf_bytes(&list),
+        .owner = bytes_of_text(scan->owner != NULL ? scan->owner : ""),
+        .after = scan->after,
+        .linearizable = (scan->flags & RINGKEEP_LINEARIZABLE) != 0,
+    };
+    TRY(client_search_pages(s->client, s->keyring_id, &search, take_selected,
+                            &(struct selection){ n, max }));
     TRY(n->error);
     return check_login(s);
 }

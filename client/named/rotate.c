@@ -274,7 +274,6 @@ int ringkeep_named_rotate(struct ringkeep_client *c,
 struct schedule {
     struct record_store store;
     unsigned rotated;
-    struct record_names *due; /* the keys that are left for later, for watch_rotations */
     enum err error;
     char text[TEXT_SIZE];
 };
@@ -288,9 +287,6 @@ static bool rotate_if_due(void *arg, const struct ringkeep_record *record)
     enum err e = named_load(&s->store, record->name, 0, &k);
     if (e == ERR_OK && is_due(&k)) {
         e = named_change_run(&x, try_rotation, NULL);
-    }
-    if (!r.rotated && named_rotate_at(&k) != 0) {
-        (void)record_names_add(s->due, record->name, named_rotate_at(&k));
     }
     if (r.rotated) {
         s->rotated++;
@@ -308,9 +304,11 @@ int ringkeep_named_rotate_due(struct ringkeep_client *c,
                               unsigned *rotated)
 {
     RECORD_NAMES_SCOPED due = { .space = RECORD_SPACE_KEYS };
-    struct schedule s = { .store = { c, keyring_id }, .due = &due };
-    const int error = ringkeep_named_list(c, keyring_id, 0, rotate_if_due, &s);
-    watch_rotations(&s.store, &due);
+    struct schedule s = { .store = { c, keyring_id } };
+    /* After a failure, the listing decides whether a group can do without one of its keyrings. */
+    const int error = watch_find_due(&s.store, &due) == ERR_OK
+                          ? (int)record_names_each(&due, rotate_if_due, &s)
+                          : ringkeep_named_list(c, keyring_id, 0, rotate_if_due, &s);
     if (rotated != NULL) {
         *rotated = s.rotated;
     }

@@ -10,11 +10,13 @@
 #include "client/link/staging.h"
 #include "client/link/virtual.h"
 #include "client/named/revocation.h"
+#include "client/named/scan.h"
 #include "client/route.h"
 #include "client/search.h"
 #include "client/transaction.h"
 #include "proto/key/pkcs11_numbers.h"
 #include "proto/key/search.h"
+#include "proto/key/template.h"
 #include "proto/wire.h"
 
 #define IDS_AT_ONCE ((size_t)SEARCH_CLAIM_IDS * ID_SIZE)
@@ -83,11 +85,13 @@ static enum err may_be_former_name(const struct record_store *s, const char *lab
 
 /* -- the index -- */
 
-/* Appends the ids of the records whose version 1 is among these objects. */
+/* Appends the ids of the records whose version 1 is among these objects. The id of any key's record
+ * shows the member which objects are such records. */
 static enum err find_records(const struct record_store *s,
-                             struct selection *x,
+                             const uint8_t any_record[ID_SIZE],
                              struct bytes ids,
-                             struct buf *out)
+                             struct buf *out,
+                             bool *incomplete)
 {
     struct ringkeep_client *c = client_route(s->client, s->keyring_id);
     Ringkeep__Transaction m = RINGKEEP__TRANSACTION__INIT;
@@ -99,11 +103,11 @@ static enum err find_records(const struct record_store *s,
     m.step = TRANSACTION_NAMES;
     m.number = r.staging != NULL ? r.staging->number : 0;
     m.has_object_id = 1;
-    m.object_id = wire_array(x->head->id, ID_SIZE);
+    m.object_id = wire_array(any_record, ID_SIZE);
     m.claim = &claim;
     enum err e = client_call_run(c, &r);
     if (e == ERR_OK) {
-        x->incomplete = x->incomplete || r.reply->more;
+        *incomplete = *incomplete || r.reply->more;
         e = buf_append(out, wire_bytes(r.reply->data), (size_t)LIMIT_OBJECTS_PER_KEYRING * ID_SIZE);
     }
     message_drop(&r.arena);
@@ -157,7 +161,8 @@ static enum err check_keyring(void *selection, const struct keyring_visit *keyri
         }
     }
     for (size_t at = 0; at < ids.size; at += IDS_AT_ONCE) {
-        TRY(find_records(s, x, bytes_of(ids.data + at, MIN(ids.size - at, IDS_AT_ONCE)), &records));
+        TRY(find_records(s, x->head->id, bytes_of(ids.data + at, MIN(ids.size - at, IDS_AT_ONCE)),
+                         &records, &x->incomplete));
     }
     for (size_t at = 0; at + ID_SIZE <= records.size; at += ID_SIZE) {
         const enum err e = check_found(s, x, records.data + at);
@@ -170,6 +175,84 @@ static enum err check_keyring(void *selection, const struct keyring_visit *keyri
 static enum err check_index(const struct record_store *s, struct selection *x)
 {
     return client_each_keyring(s->client, s->keyring_id, KEYRINGS_REACHABLE, check_keyring, x);
+}
+
+/* -- ordinary keys -- */
+
+struct ordinary {
+    struct bytes ids;
+    unsigned keyrings;
+    bool has_names;  /* some keyring has a named key */
+    bool as_created; /* in some keyring, all objects have their first label, and one is a key */
+};
+
+/* A version begins with a label that has its key's name. ERR_EXISTS if this label may be one. */
+static enum err check_label(const struct record_store *s, struct bytes attributes)
+{
+    BUF_SCOPED found = { 0 };
+    struct ringkeep_object o;
+    uint8_t id[ID_SIZE];
+    bool buried = false;
+    struct bytes text = template_value_or_empty(attributes, CKA_LABEL);
+    while (text.size > 0 && text.data[text.size - 1] == '\0') {
+        text.size--;
+    }
+    stored_record_id(bytes_of_text(RECORD_SPACE_KEYS), key_label_parse(text).name, id);
+    const enum err e = record_find(s, id, 0, &found, &o);
+    REQUIRE(e == ERR_NOTFOUND, ERR_EXISTS);
+    TRY(named_has_tombstone(s, id, &buried));
+    REQUIRE(!buried, ERR_EXISTS);
+    return ERR_OK;
+}
+
+/* The index finds an adopted public key only through its private key. */
+static enum err check_labels(const struct record_store *s, struct ordinary *x)
+{
+    bool as_created = true, has_key = false;
+    for (size_t at = 0; at < x->ids.size; at += ID_SIZE) {
+        BUF_SCOPED attributes = { 0 };
+        struct ringkeep_object o;
+        struct client_age age;
+        TRY(record_find(s, x->ids.data + at, 0, &attributes, &o));
+        TRY(check_label(s, buf_bytes(&attributes)));
+        TRY(client_generation(s->client, s->keyring_id, x->ids.data + at, &age));
+        as_created = as_created && age.generation == 1;
+        has_key =
+            has_key || template_u64_or_zero(buf_bytes(&attributes), CKA_CLASS) != CKO_PUBLIC_KEY;
+    }
+    x->as_created = x->as_created || (as_created && has_key);
+    return ERR_OK;
+}
+
+static enum err check_ordinary(void *arg, const struct keyring_visit *keyring)
+{
+    const struct record_store *s = &(struct record_store){ keyring->client, keyring->id };
+    RECORD_NAMES_SCOPED any = { .space = RECORD_SPACE_KEYS };
+    BUF_SCOPED records = { 0 };
+    struct ordinary *x = arg;
+    uint8_t id[ID_SIZE];
+    bool incomplete = false;
+    x->keyrings++;
+    TRY(record_names_select(s, &(struct record_scan){ .space = any.space }, 1, &any));
+    if (any.rows.size == 0) {
+        return ERR_OK;
+    }
+    x->has_names = true;
+    record_id_of_key(((const struct ringkeep_record *)(void *)any.rows.data)->name, id);
+    TRY(find_records(s, id, x->ids, &records, &incomplete));
+    REQUIRE(records.size == 0 && !incomplete, ERR_EXISTS);
+    return check_labels(s, x);
+}
+
+bool named_are_ordinary(const struct record_store *s, struct bytes ids)
+{
+    const struct client_text text = client_text_save();
+    struct ordinary x = { .ids = ids };
+    const bool checked =
+        ids.size <= IDS_AT_ONCE && client_each_keyring(s->client, s->keyring_id, KEYRINGS_REACHABLE,
+                                                       check_ordinary, &x) == ERR_OK;
+    client_text_restore(&text);
+    return checked && x.keyrings > 0 && (!x.has_names || x.as_created);
 }
 
 /* -- the checks -- */

@@ -22,4 +22,8 @@ enum err named_keep_unshared(const struct record_store *s,
                              const struct inventory *v,
                              const char *label) MUST_USE;
 
+/* Whether the index shows that no named key has one of these keys or public keys as a version.
+ * False leaves the question open. */
+bool named_are_ordinary(const struct record_store *s, struct bytes ids);
+
 #endif

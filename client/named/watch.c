@@ -3,14 +3,19 @@
 #include "client/named/watch.h"
 
 #include <stdlib.h>
-#include <string.h>
+#include <sys/param.h>
 
 #include "client.pb-c.h"
 #include "client/base/text.h"
 #include "client/link/call.h"
+#include "client/link/internal.h"
 #include "client/link/virtual.h"
+#include "client/named/change.h"
 #include "client/named/key.h"
+#include "client/named/scan.h"
 #include "client/route.h"
+#include "proto/key/pkcs11_numbers.h"
+#include "proto/stored/schedule.h"
 #include "proto/version.h"
 #include "proto/wire.h"
 
@@ -43,13 +48,23 @@ enum err watch_gateway(const struct record_store *s)
     return client_each_keyring(s->client, s->keyring_id, KEYRINGS_REACHABLE, tell_gateway, NULL);
 }
 
-static enum err tell_key(const struct keyring_visit *at, const struct named_key *k)
+static enum err tell_schedule(const struct keyring_visit *at, uint64_t handle, uint64_t due_s)
 {
     Ringkeep__Uses m = RINGKEEP__USES__INIT;
     m.has_schedule = m.has_due_s = 1;
-    m.schedule = k->shown.revision;
-    m.due_s = named_rotate_at(k);
-    return m.due_s == 0 || !named_is_usable(k) ? ERR_OK : send_note(at, m);
+    m.schedule = handle;
+    m.due_s = due_s;
+    return send_note(at, m);
+}
+
+static uint64_t due_of(const struct named_key *k)
+{
+    return named_is_usable(k) ? named_rotate_at(k) : 0;
+}
+
+static enum err tell_key(const struct keyring_visit *at, const struct named_key *k)
+{
+    return due_of(k) == 0 ? ERR_OK : tell_schedule(at, k->shown.revision, due_of(k));
 }
 
 static enum err tell_stored(const struct keyring_visit *at, const char *name)
@@ -68,7 +83,7 @@ static enum err tell_rotation(void *arg, const struct keyring_visit *at)
 
 void watch_rotation(const struct record_store *s, const struct named_key *k)
 {
-    if (named_is_usable(k) && named_rotate_at(k) != 0) {
+    if (due_of(k) != 0) {
         const struct client_text text = client_text_save();
         (void)!client_each_keyring(s->client, s->keyring_id, KEYRINGS_REACHABLE, tell_rotation, &k);
         client_text_restore(&text);
@@ -82,7 +97,7 @@ static enum err read_known(const struct keyring_visit *at, struct buf *out)
 {
     Ringkeep__Uses m = RINGKEEP__USES__INIT;
     m.has_schedules_after = 1;
-    for (;;) {
+    while (m.schedules_after != SCHEDULES_COMPLETE) {
         const size_t before = out->size;
         struct client_request r = { CLIENT_REQUEST(at->id, USES, m), .prepare = check_member,
                                     .timeout_ms = LIMIT_READ_BARRIER_MS };
@@ -100,17 +115,7 @@ static enum err read_known(const struct keyring_visit *at, struct buf *out)
         REQUIRE(out->size % SCHEDULE_SIZE == 0, ERR_MALFORMED);
         m.schedules_after = get_u64(out->data + out->size - SCHEDULE_SIZE);
     }
-}
-
-struct comparison {
-    const struct record_names *due;
-    const struct keyring_visit *at;
-    struct bytes known;
-};
-
-static int by_name(const void *name, const void *row)
-{
-    return strcmp(name, ((const struct ringkeep_record *)row)->name);
+    return ERR_OK;
 }
 
 static int by_handle(const void *handle, const void *row)
@@ -126,31 +131,92 @@ static bool is_known(struct bytes known, uint64_t handle, uint64_t due_s)
     return row != NULL && get_u64(row + sizeof handle) == due_s;
 }
 
-static bool tell_if_unknown(void *arg, const struct ringkeep_record *record)
+struct survey {
+    struct record_names *due;
+    unsigned keyrings; /* that have been surveyed */
+    const struct keyring_visit *at;
+    struct bytes known;
+    bool tells;
+    uint64_t last;   /* the highest handle that was read */
+    uint64_t untold; /* the lowest one that the next survey must read again */
+};
+
+static enum err examine(void *arg,
+                        const struct ringkeep_record *record,
+                        enum err e,
+                        struct bytes value)
 {
-    const struct comparison *c = arg;
-    const struct ringkeep_record *due = bsearch(
-        record->name, c->due->rows.data, c->due->rows.size / sizeof *due, sizeof *due, by_name);
-    if (due == NULL || is_known(c->known, record->revision, due->revision)) {
-        return true;
+    NAMED_KEY_SCOPED k = { .oldest = 1 };
+    struct survey *x = arg;
+    if (e == ERR_OK) {
+        e = named_decode(value, &k);
     }
-    const enum err e = tell_stored(c->at, record->name);
-    return e == ERR_OK || err_class_of(e) == ERR_CLASS_CALLER; /* an outage would repeat */
+    const uint64_t due_s = e == ERR_OK ? due_of(&k) : 0;
+    if (e != ERR_OK || (due_s != 0 && due_s <= named_now_s())) {
+        REQUIRE(record_names_add(x->due, record->name, 0), x->due->error);
+    }
+    if (due_s != 0 && x->tells && !is_known(x->known, record->revision, due_s)) {
+        e = tell_schedule(x->at, record->revision, due_s);
+        x->tells = e == ERR_OK || e == ERR_NOTFOUND; /* an outage or a refusal would repeat */
+    }
+    if (e != ERR_OK && e != ERR_NOTFOUND) {
+        x->untold = MIN(x->untold, record->revision);
+    }
+    x->last = MAX(x->last, record->revision);
+    return ERR_OK;
 }
 
-static enum err tell_unknown(void *due, const struct keyring_visit *at)
+static bool take_due(void *due, const struct ringkeep_object *o)
+{
+    char name[RINGKEEP_NAME_MAX + 1];
+    const struct bytes attributes = bytes_of(o->attributes, o->attributes_size);
+    return stored_kind_of(o->object_id, attributes, NULL) != STORED_KEY_STATE ||
+           !record_name_of(o, CKA_APPLICATION, name) || record_names_add(due, name, 0);
+}
+
+static enum err add_known_due(const struct survey *x, uint64_t complete)
+{
+    const uint64_t now_s = named_now_s();
+    for (size_t at = 0; at < x->known.size; at += SCHEDULE_SIZE) {
+        const struct ringkeep_filter filter = { .handle = get_u64(x->known.data + at) };
+        if (filter.handle <= complete && get_u64(x->known.data + at + sizeof(uint64_t)) <= now_s) {
+            TRY((enum err)ringkeep_find_filtered(x->at->client, x->at->id, &filter, take_due,
+                                                 x->due));
+        }
+    }
+    return x->due->error;
+}
+
+static enum err survey_keyring(void *arg, const struct keyring_visit *at)
 {
     BUF_SCOPED known = { 0 };
-    TRY(read_known(at, &known));
-    return (enum err)ringkeep_named_list(at->client, at->id, 0, tell_if_unknown,
-                                         &(struct comparison){ due, at, buf_bytes(&known) });
+    struct survey *x = arg;
+    struct record_scan scan = { .space = RECORD_SPACE_KEYS, .cb = examine, .arg = x };
+    const enum err e = read_known(at, &known);
+    REQUIRE(e == ERR_OK || e == ERR_UNSUPPORTED, e);
+    *x = (struct survey){
+        x->due, x->keyrings + 1, at, buf_bytes(&known), e == ERR_OK, 0, UINT64_MAX
+    };
+    if (known.size > 0 && get_u64(known.data + known.size - SCHEDULE_SIZE) == SCHEDULES_COMPLETE) {
+        scan.after = get_u64(known.data + known.size - sizeof(uint64_t));
+    }
+    TRY(record_scan(&(struct record_store){ at->client, at->id }, &scan));
+    TRY(add_known_due(x, scan.after));
+    const uint64_t complete = MIN(x->last, x->untold - 1);
+    if (x->tells && complete > scan.after) {
+        (void)!tell_schedule(at, SCHEDULES_COMPLETE, complete); /* or the next survey does */
+    }
+    return ERR_OK;
 }
 
-void watch_rotations(const struct record_store *s, struct record_names *due)
+enum err watch_find_due(const struct record_store *s, struct record_names *due)
 {
-    if (due->error == ERR_OK && due->rows.size > 0) {
-        const struct client_text text = client_text_save();
-        (void)!client_each_keyring(s->client, s->keyring_id, KEYRINGS_REACHABLE, tell_unknown, due);
-        client_text_restore(&text);
-    }
+    const struct client_text text = client_text_save();
+    struct survey x = { .due = due };
+    const enum err e =
+        client_each_keyring(s->client, s->keyring_id, KEYRINGS_REACHABLE, survey_keyring, &x);
+    client_text_restore(&text);
+    TRY(e);
+    REQUIRE(x.keyrings > 0, ERR_UNREACHABLE);
+    return ERR_OK;
 }

@@ -11,8 +11,9 @@ enum err watch_gateway(const struct record_store *s) MUST_USE;
  * failure, so this keeps the error text. */
 struct named_key;
 void watch_rotation(const struct record_store *s, const struct named_key *k);
-/* The same for many keys, with requests only for those whose schedule the cluster does not know.
- * `due` is in the order of the names, and has each key's time in place of its revision. */
-void watch_rotations(const struct record_store *s, struct record_names *due);
+/* Adds the names of the keys that may be due, or whose settings are unreadable. It reads only the
+ * records that were written since the last call of any client, and tells their schedules. Without
+ * cluster version 11, it reads all. After a failure, the names may be incomplete. */
+enum err watch_find_due(const struct record_store *s, struct record_names *due) MUST_USE;
 
 #endif

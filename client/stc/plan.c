@@ -8,6 +8,8 @@
 
 #include "base/crypt/digest.h"
 #include "client.pb-c.h"
+#include "proto/key/pkcs11_numbers.h"
+#include "proto/stored/owner.h"
 #include "proto/wire.h"
 #include "client/stc/known.h"
 #include "proto/key/mechanism.h"
@@ -52,6 +54,9 @@ void stc_search(struct stc_plan *p, size_t section, ProtobufCBinaryData *field)
         if (search_value(p->request.in.value[section], i).size > 0) {
             outline_add(field, search_type(i), bytes_of_text("?"));
         }
+    }
+    if (stored_owner_wanted(p->request.in.value[section]).size > 0) {
+        outline_add(field, CKA_OWNER, bytes_of_text("?"));
     }
 }
 

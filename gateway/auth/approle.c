@@ -298,23 +298,18 @@ enum err approle_secret_create_custom(struct call *c)
     return store_retry(c, create_custom_once);
 }
 
+static bool is_of_role(const void *role, const json_t *secret)
+{
+    return belongs_to(secret, role);
+}
+
 enum err approle_secret_list(struct call *c)
 {
     json_auto_t *role = NULL;
     json_auto_t *names = json_array();
     TRY(role_in_path(c, &role));
-    TRY(store_names(c->api->store, SPACE_SECRET_ID, names));
-    for (size_t i = json_array_size(names); i-- > 0;) {
-        json_auto_t *secret = NULL;
-        struct ringkeep_record r = { SPACE_SECRET_ID, text_at(names, i), 0 };
-        const enum err e = store_read(c->api->store, &r, 0, &secret);
-        if (e != ERR_NOTFOUND) {
-            TRY(e);
-        }
-        if (!belongs_to(secret, role)) {
-            (void)json_array_remove(names, i);
-        }
-    }
+    TRY(credential_find(c->api->store, SPACE_SECRET_ID, text_of(role, "instance"), is_of_role, role,
+                        names));
     return call_list(c, names);
 }
 

@@ -165,6 +165,15 @@ enum err credential_spend(struct gateway_mount *m,
 enum credential_naming { BY_SELF, BY_SECRET, BY_ACCESSOR };
 /* Sets c->subject to the accessor of the credential in this field. */
 enum err credential_select(struct call *c, const char *field, enum credential_naming by) MUST_USE;
+/* Collects the accessors of the credentials that `selects` accepts. If it accepts only those of one
+ * owner, name that, so that the others need not be read. */
+typedef bool (*credential_cb)(const void *arg, const json_t *record);
+enum err credential_find(struct gateway_mount *m,
+                         const char *space,
+                         const char *owner,
+                         credential_cb selects,
+                         const void *arg,
+                         json_t *names) MUST_USE;
 /* Deletes the credentials that can no longer be used. */
 enum err auth_tidy(struct gateway_mount *m) MUST_USE;
 /* Deletes and counts every token and secret id. Returns ERR_BUSY if new ones keep appearing. */

@@ -4,6 +4,7 @@
  * nothing of a disabled method works for a later one at that path. */
 #include "base/random.h"
 #include "gateway/auth/tables.h"
+#include "gateway/auth/tidy.h"
 
 #define LOGIN_PREFIX "auth/"
 #define SCOPE_SIZE 8u
@@ -36,7 +37,7 @@ size_t method_path_size(const char *path)
 /* -- records ---------------------------------------------------------------------------- */
 
 struct entry {
-    char name[sizeof(LOGIN_PREFIX) + GATEWAY_NAME];
+    char name[RECORD_NAME];
     uint64_t revision;
     json_t *value;
 };
@@ -47,11 +48,21 @@ static void entry_drop(struct entry *e)
 }
 #define ENTRY_SCOPED __attribute__((cleanup(entry_drop))) struct entry
 
+static void name_record(unsigned kind, const char *path, char out[RECORD_NAME])
+{
+    (void)snprintf(out, RECORD_NAME, "%s%.*s", kind == MOUNT_LOGIN ? LOGIN_PREFIX : "",
+                   (int)GATEWAY_NAME - 1, path);
+}
+
+void method_record_name(const char *path, char out[RECORD_NAME])
+{
+    name_record(MOUNT_LOGIN, path, out);
+}
+
 static enum err load(
     struct gateway_mount *m, unsigned kind, const char *path, unsigned flags, struct entry *out)
 {
-    (void)snprintf(out->name, sizeof(out->name), "%s%.*s", kind == MOUNT_LOGIN ? LOGIN_PREFIX : "",
-                   (int)GATEWAY_NAME - 1, path);
+    name_record(kind, path, out->name);
     struct ringkeep_record r = { SPACE_MOUNT, out->name, 0 };
     const enum err e = store_read(m, &r, flags, &out->value);
     out->revision = r.revision;

@@ -2,27 +2,21 @@
 /* Stores JSON documents, including tokens and secret ids, in libringkeep's records. */
 #include "base/clock.h"
 #include "base/crypt/crypt.h"
+#include "client/named/scan.h"
 #include "client/named/transit_name.h"
-#include "gateway/auth/auth.h"
+#include "gateway/auth/tidy.h"
 #include "gateway/limits.h"
 
 #define PREFIX "rk."
 #define FORMAT 3u /* documents of the formats 1 and 2 only lack some of its fields */
 #define SECRET_SIZE 32u
-#define OWNER_SLOTS 16384u
 
 /* The number of credentials per owner hash: the count at the last auth_tidy, plus those that this
  * process has issued since. */
 static atomic_uint issued[OWNER_SLOTS];
 
-enum err store_read(struct gateway_mount *m,
-                    struct ringkeep_record *r,
-                    unsigned flags,
-                    json_t **out)
+enum err store_parse(struct bytes value, json_t **out)
 {
-    __attribute__((cleanup(ringkeep_data_free))) struct ringkeep_data value = { 0 };
-    REQUIRE(gateway_is_path(r->name), ERR_NOTFOUND);
-    TRY((enum err)ringkeep_record_get(m->client, m->keyring_id, r, flags, &value));
     json_auto_t *stored = json_loadb((const char *)value.data, value.size, 0, NULL);
     /* A later release's document may have restrictions that this one would overlook. */
     if (number_of(stored, "format") < 1 || number_of(stored, "format") > FORMAT) {
@@ -34,11 +28,25 @@ enum err store_read(struct gateway_mount *m,
     return ERR_OK;
 }
 
+enum err store_read(struct gateway_mount *m,
+                    struct ringkeep_record *r,
+                    unsigned flags,
+                    json_t **out)
+{
+    __attribute__((cleanup(ringkeep_data_free))) struct ringkeep_data value = { 0 };
+    REQUIRE(gateway_is_path(r->name), ERR_NOTFOUND);
+    TRY((enum err)ringkeep_record_get(m->client, m->keyring_id, r, flags, &value));
+    return store_parse(bytes_of(value.data, value.size), out);
+}
+
 enum err store_write(struct gateway_mount *m, struct ringkeep_record *r, json_t *value)
 {
     struct writer w = { 0 };
+    /* The owner comes first, where the search index looks for it (proto/stored/owner.h). */
+    json_auto_t *ordered = json_pack("{sO*}", "owner", json_object_get(value, "owner"));
     TRY(set_number(value, "format", FORMAT));
-    writer_json(&w, json_incref(value));
+    REQUIRE(json_object_update(ordered, value) == 0, ERR_NOMEM);
+    writer_json(&w, json_incref(ordered));
     int e = ERR_NOMEM;
     if (!w.failed) {
         e = ringkeep_record_put(m->client, m->keyring_id, r, w.text.data, w.text.size);
@@ -145,21 +153,21 @@ uint64_t credential_share(const char *owner)
     return get_u64(hash) | 1ull << 63;
 }
 
-static size_t slot_of(const json_t *record)
+size_t credential_slot(const json_t *record)
 {
     return credential_share(text_of(record, "owner")) % OWNER_SLOTS;
 }
 
 /* A large wrapped response counts as several credentials. */
-static unsigned weight_of(const json_t *record)
+unsigned credential_weight(const json_t *record)
 {
     return 1 + (unsigned)(strlen(text_of(record, "response")) / LIMIT_WRAPPED_UNIT);
 }
 
 void credential_release(const json_t *record)
 {
-    atomic_uint *count = &issued[slot_of(record)];
-    const unsigned weight = weight_of(record);
+    atomic_uint *count = &issued[credential_slot(record)];
+    const unsigned weight = credential_weight(record);
     unsigned known = *count;
     while (known >= weight && !atomic_compare_exchange_weak(count, &known, known - weight)) {
     }
@@ -192,12 +200,12 @@ enum err credential_put(struct gateway_mount *m,
                         const char *name,
                         json_t *record)
 {
-    if (issued[slot_of(record)] >= LIMIT_GATEWAY_CREDENTIALS) {
+    if (issued[credential_slot(record)] >= LIMIT_GATEWAY_CREDENTIALS) {
         (void)gateway_limit_reached(GATEWAY_CREDENTIALS, LIMIT_GATEWAY_CREDENTIALS);
         return ERR_FULL;
     }
     TRY(store_write(m, &(struct ringkeep_record){ space, name, 0 }, record));
-    issued[slot_of(record)] += weight_of(record);
+    issued[credential_slot(record)] += credential_weight(record);
     return ERR_OK;
 }
 
@@ -256,18 +264,67 @@ enum err credential_select(struct call *c, const char *field, enum credential_na
     return ERR_OK;
 }
 
-/* Unlike store_names, includes the nested names of wrapping tokens. */
+/* Unlike store_names, this admits the nested names of wrapping tokens. */
+bool credential_is_name(const char *space, const char *name)
+{
+    return named_is_transit_name(name) ||
+           (strcmp(space, SPACE_SECRET_ID) == 0 &&
+            bytes_start_with(bytes_of_text(name), WRAPPED_PREFIX) && gateway_is_path(name));
+}
+
+static bool collect_credential(void *arg, const struct ringkeep_record *record)
+{
+    struct listing *l = arg;
+    l->failed = credential_is_name(record->space, record->name) &&
+                json_array_append_new(l->names, json_string(record->name)) != 0;
+    return !l->failed;
+}
+
 static enum err credential_names(struct gateway_mount *m, const char *space, json_t *names)
 {
-    json_auto_t *wrapped = json_array();
-    if (strcmp(space, SPACE_SECRET_ID) == 0) {
-        TRY(store_names_below(m, space, WRAPPED_PREFIX, RINGKEEP_LINEARIZABLE, wrapped));
+    struct listing l = { .names = names };
+    TRY((enum err)ringkeep_record_list(m->client, m->keyring_id, space, RINGKEEP_LINEARIZABLE,
+                                       collect_credential, &l));
+    REQUIRE(!l.failed, ERR_NOMEM);
+    return ERR_OK;
+}
+
+struct selection {
+    credential_cb selects;
+    const void *arg;
+    json_t *names;
+};
+
+static enum err select_one(void *arg,
+                           const struct ringkeep_record *r,
+                           enum err e,
+                           struct bytes value)
+{
+    const struct selection *x = arg;
+    json_auto_t *record = NULL;
+    if (e != ERR_OK || !named_is_transit_name(r->name)) {
+        return ERR_OK;
     }
-    for (size_t i = 0; i < json_array_size(wrapped); i++) {
-        json_t *name = json_sprintf(WRAPPED_PREFIX "%s", text_at(wrapped, i));
-        REQUIRE(json_array_append_new(names, name) == 0, ERR_NOMEM);
-    }
-    return store_names(m, space, names);
+    TRY(store_parse(value, &record));
+    REQUIRE(!x->selects(x->arg, record) ||
+                json_array_append_new(x->names, json_string(r->name)) == 0,
+            ERR_NOMEM);
+    return ERR_OK;
+}
+
+enum err credential_find(struct gateway_mount *m,
+                         const char *space,
+                         const char *owner,
+                         credential_cb selects,
+                         const void *arg,
+                         json_t *names)
+{
+    const struct record_scan scan = { .space = space,
+                                      .owner = owner,
+                                      .flags = RINGKEEP_LINEARIZABLE,
+                                      .cb = select_one,
+                                      .arg = &(struct selection){ selects, arg, names } };
+    return record_scan(&(struct record_store){ m->client, m->keyring_id }, &scan);
 }
 
 static enum err revoke_space(struct gateway_mount *m, const char *space, size_t *count)
@@ -295,57 +352,18 @@ enum err auth_revoke_all(struct gateway_mount *m, size_t *count)
     return ERR_BUSY;
 }
 
-/* -- tidying ---------------------------------------------------------------------------- */
-
-static enum err tidy_one(struct gateway_mount *m, struct ringkeep_record r, unsigned *counts)
+void credential_counts_get(struct credential_counts *out)
 {
-    json_auto_t *record = NULL;
-    json_auto_t *role = NULL;
-    uint64_t expires = 0;
-    TRY(store_read(m, &r, 0, &record));
-    enum err e;
-    if (strcmp(r.space, SPACE_TOKEN) == 0) {
-        e = token_expiry(m, record, RINGKEEP_LINEARIZABLE, &expires);
-    } else if (is_set(record, "response")) {
-        e = ERR_OK;
-        if (credential_has_expired(record)) {
-            e = ERR_NOTFOUND;
-        }
-    } else {
-        e = approle_role_of(m, record, &role);
+    for (size_t i = 0; i < OWNER_SLOTS; i++) {
+        out->slot[i] = issued[i];
     }
-    if (e == ERR_NOTFOUND) { /* conditional, so a concurrent renewal wins */
-        return (enum err)ringkeep_record_delete(m->client, m->keyring_id, &r);
-    }
-    counts[slot_of(record)] += weight_of(record);
-    return e;
 }
 
-static enum err tidy_space(struct gateway_mount *m, const char *space, unsigned *counts)
+void credential_counts_set(const struct credential_counts *before,
+                           const struct credential_counts *found)
 {
-    json_auto_t *names = json_array();
-    TRY(credential_names(m, space, names));
-    for (size_t i = 0; i < json_array_size(names); i++) {
-        const enum err e =
-            tidy_one(m, (struct ringkeep_record){ space, text_at(names, i), 0 }, counts);
-        if (e != ERR_NOTFOUND && e != ERR_CONFLICT && e != ERR_VERSION && e != ERR_BAD_CONTENT) {
-            TRY(e);
-        }
-    }
-    return ERR_OK;
-}
-
-enum err auth_tidy(struct gateway_mount *m)
-{
-    unsigned counts[OWNER_SLOTS] = { 0 }, before[OWNER_SLOTS];
     for (size_t i = 0; i < OWNER_SLOTS; i++) {
-        before[i] = issued[i];
+        const unsigned now = issued[i]; /* `found` lacks what was issued during the count */
+        issued[i] = found->slot[i] + (now > before->slot[i] ? now - before->slot[i] : 0);
     }
-    TRY(tidy_space(m, SPACE_TOKEN, counts));
-    TRY(tidy_space(m, SPACE_SECRET_ID, counts));
-    for (size_t i = 0; i < OWNER_SLOTS; i++) {
-        const unsigned now = issued[i]; /* the lists lack what was issued since they were read */
-        issued[i] = counts[i] + (now > before[i] ? now - before[i] : 0);
-    }
-    return ERR_OK;
 }

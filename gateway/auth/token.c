@@ -571,20 +571,17 @@ enum err token_revoke(struct call *c)
     return wrapped_revoke(c->api->store, c->subject);
 }
 
+static bool is_of_method(const void *path, const json_t *record)
+{
+    return strcmp(login_path_of(record), path) == 0;
+}
+
 enum err token_revoke_logins(struct gateway_mount *m, const char *type)
 {
     json_auto_t *names = json_array();
-    TRY(store_names(m, SPACE_TOKEN, names));
+    TRY(credential_find(m, SPACE_TOKEN, NULL, is_of_method, type, names));
     for (size_t i = 0; i < json_array_size(names); i++) {
-        json_auto_t *record = NULL;
-        struct ringkeep_record r = { SPACE_TOKEN, text_at(names, i), 0 };
-        const enum err e = store_read(m, &r, 0, &record);
-        if (e != ERR_NOTFOUND && e != ERR_BAD_CONTENT) {
-            TRY(e);
-        }
-        if (strcmp(login_path_of(record), type) == 0) {
-            TRY(store_delete(m, r.space, r.name));
-        }
+        TRY(store_delete(m, SPACE_TOKEN, text_at(names, i)));
     }
     return ERR_OK;
 }

@@ -37,7 +37,10 @@ static enum err copy_chain(struct copy *x,
 {
     const struct record_store s = { x->mount->client, x->mount->keyring_id };
     BUF_SCOPED own = { 0 };
-    TRY(version_chain_get(&s, v, &own));
+    BUF_SCOPED key = { 0 };
+    struct ringkeep_object o;
+    TRY(record_find(&s, v->key_id, 0, &key, &o));
+    TRY(version_chain_get(&(struct version_chains){ .store = s }, buf_bytes(&key), &own));
     if (own.size > 0 && x509_each_block(theirs, require_in, &own) == ERR_OK) {
         return ERR_OK;
     }

@@ -254,8 +254,8 @@ static enum err list(const struct application *a)
     return describe_gateways(a, authorities);
 }
 
-/* Counts the objects of one or two owners, in one pass over the keyring. A command is tried before
- * it runs, and then brings the counts of that trial, so that the keyring is read only once. */
+/* Counts the objects of one or two owners. A command is tried before it runs, and then brings the
+ * counts of that trial, so that the objects are read only once. */
 static enum err count_owned(const struct application *a, const char *owner, const char *other)
 {
     struct kmip_owned owned[KMIP_OWNERS_AT_ONCE] = { { .owner = owner }, { .owner = other } };

@@ -1,132 +1,111 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* An object's owners are sealed in its record, so no member can search for them. */
+/* An object's owners are sealed in its record. The search index knows them only as a tag. */
 #include "gateway/kmip/owners.h"
 
 #include <stdlib.h>
 
 #include "base/crypt/digest.h"
-#include "client/link/virtual.h"
-#include "client/named/record.h"
+#include "client/named/scan.h"
 #include "gateway/kmip/index.h"
-#include "gateway/kmip/parallel.h"
 
-/* -- reading all records -- */
+#define LOOKUPS 512u /* for more objects, a listing tells sooner which of them exist */
 
-struct described {
-    uint8_t id[ID_SIZE]; /* first, for id_order */
-    bool is_owned[KMIP_OWNERS_AT_ONCE];
-};
+/* -- an owner's objects -- */
 
-struct scan {
-    const struct kmip_owned *owned;
-    size_t count;
-    struct buf described; /* of struct described: the objects that have a record */
-    struct buf present;   /* the ids of the objects that can have one */
-    enum err error;
-};
-
-static void scan_drop(struct scan *s)
+static bool can_be_described(const struct ringkeep_object *o)
 {
-    buf_drop(&s->described);
-    buf_drop(&s->present);
-}
-
-/* A record that is rewritten during the listing comes twice. */
-static void sort_unique(struct buf *rows, size_t size)
-{
-    size_t kept = 0;
-    if (rows->size > 0) {
-        qsort(rows->data, rows->size / size, size, id_order);
-    }
-    for (size_t at = 0; at < rows->size; at += size) {
-        if (kept == 0 || !id_equal(rows->data + kept - size, rows->data + at)) {
-            memmove(rows->data + kept, rows->data + at, size);
-            kept += size;
-        }
-    }
-    rows->size = kept;
-}
-
-static bool take_listed(void *arg, const struct ringkeep_object *o)
-{
-    struct scan *s = arg;
-    struct described d = { .is_owned = { false } };
     struct stored_name n;
-    char name[RINGKEEP_NAME_MAX + 1];
-    const enum stored_kind kind =
-        stored_kind_of(o->object_id, bytes_of(o->attributes, o->attributes_size), &n);
-    if (kind == STORED_KMIP_STATE && kmip_text(n.name, name) &&
-        hex_to(name, d.id, ID_SIZE) == ERR_OK) {
-        s->error = buf_append(&s->described, bytes_of(&d, sizeof d), LIMIT_KMIP_INDEX);
-    } else if (o->is_private && n.space.size == 0) {
-        s->error = buf_append(&s->present, bytes_of(o->object_id, ID_SIZE), LIMIT_KMIP_INDEX);
-    }
-    return s->error == ERR_OK;
+    (void)stored_kind_of(o->object_id, bytes_of(o->attributes, o->attributes_size), &n);
+    return o->is_private && n.space.size == 0;
 }
 
-/* The listing has found the record, so one request suffices, except in an HA group. */
-static enum err read_list(struct kmip_call *c, const uint8_t id[ID_SIZE], struct kmip_object *o)
-{
-    BUF_SCOPED value = { 0 };
-    uint8_t record[ID_SIZE];
-    if (client_is_virtual(c->client, c->keyring)) {
-        return kmip_load(c, id, KMIP_UNVERSIONED, o);
-    }
-    kmip_state_id(id, record);
-    TRY(record_read_value(&(struct record_store){ c->client, c->keyring }, record,
-                          bytes_of(NULL, 0), &value));
-    const struct bytes list = kmip_state_attributes(buf_bytes(&value));
-    REQUIRE(list.size > 0, ERR_VERSION);
-    TRY(buf_append(&o->list.buf, list, RINGKEEP_RECORD_MAX));
-    if (kmip_value(&o->list, ATTR_OWNER).tag == 0) {
-        kmip_set(&o->list, ATTR_OWNER, bytes_of_text(""));
-    }
-    return o->list.error;
-}
-
-static enum err read_owners(struct kmip_call *c, void *arg, size_t index)
+static enum err take_state(void *arg,
+                           const struct ringkeep_record *r,
+                           enum err e,
+                           struct bytes value)
 {
     KMIP_OBJECT_SCOPED o = { 0 };
-    const struct scan *s = arg;
-    struct described *d = (struct described *)s->described.data + index;
-    if (s->present.size == 0 ||
-        bsearch(d->id, s->present.data, s->present.size / ID_SIZE, ID_SIZE, id_order) == NULL) {
-        return ERR_OK; /* the record of a destroyed object */
+    struct kmip_owned *owned = arg;
+    uint8_t id[ID_SIZE];
+    if (hex_to(r->name, id, ID_SIZE) != ERR_OK) {
+        return ERR_OK;
     }
-    const enum err e = read_list(c, d->id, &o);
-    REQUIRE(e == ERR_OK || e == ERR_NOTFOUND, e);
-    for (size_t i = 0; e == ERR_OK && i < s->count; i++) {
-        d->is_owned[i] = kmip_is_user(&o, s->owned[i].owner);
+    TRY(e);
+    const struct bytes list = kmip_state_attributes(value);
+    REQUIRE(list.size > 0, ERR_VERSION);
+    TRY(buf_append(&o.list.buf, list, RINGKEEP_RECORD_MAX));
+    if (kmip_value(&o.list, ATTR_OWNER).tag == 0) {
+        kmip_set(&o.list, ATTR_OWNER, bytes_of_text(""));
+    }
+    TRY(o.list.error);
+    if (!kmip_is_user(&o, owned->owner)) {
+        return ERR_OK;
+    }
+    return buf_append(&owned->ids, bytes_of(id, ID_SIZE), LIMIT_KMIP_INDEX);
+}
+
+struct presence {
+    struct bytes ids; /* sorted */
+    bool *exists;
+};
+
+static bool take_present(void *arg, const struct ringkeep_object *o)
+{
+    const struct presence *p = arg;
+    const uint8_t *id =
+        bsearch(o->object_id, p->ids.data, p->ids.size / ID_SIZE, ID_SIZE, id_order);
+    if (id != NULL && can_be_described(o)) {
+        p->exists[(size_t)(id - p->ids.data) / ID_SIZE] = true;
+    }
+    return true;
+}
+
+static enum err find_present(const struct record_store *s, struct presence *p)
+{
+    if (p->ids.size / ID_SIZE > LOOKUPS) {
+        return record_list_objects(s, true, take_present, p);
+    }
+    for (size_t at = 0; at < p->ids.size; at += ID_SIZE) {
+        TRY((enum err)ringkeep_find_object(s->client, s->keyring_id, p->ids.data + at, take_present,
+                                           p));
     }
     return ERR_OK;
 }
 
-static enum err add_to_owners(const struct described *d, struct kmip_owned *owned, size_t count)
+/* A record may outlast its object. */
+static enum err drop_destroyed(const struct record_store *s, struct buf *ids)
 {
+    const size_t count = ids->size / ID_SIZE;
+    struct presence p = { buf_bytes(ids), calloc(count, sizeof(bool)) };
+    REQUIRE(p.exists != NULL, ERR_NOMEM);
+    qsort(ids->data, count, ID_SIZE, id_order);
+    const enum err e = find_present(s, &p);
+    ids->size = 0;
     for (size_t i = 0; i < count; i++) {
-        if (d->is_owned[i]) {
-            TRY(buf_append(&owned[i].ids, bytes_of(d->id, ID_SIZE), LIMIT_KMIP_INDEX));
+        if (p.exists[i]) {
+            memmove(ids->data + ids->size, ids->data + i * ID_SIZE, ID_SIZE);
+            ids->size += ID_SIZE;
         }
     }
-    return ERR_OK;
+    free(p.exists);
+    return e;
 }
 
 enum err kmip_owners_find(struct kmip_call *c, struct kmip_owned *owned, size_t count)
 {
-    __attribute__((cleanup(scan_drop))) struct scan s = { .owned = owned, .count = count };
-    REQUIRE(count <= KMIP_OWNERS_AT_ONCE, ERR_USAGE);
-    TRY(record_list_objects(&(struct record_store){ c->client, c->keyring }, true, take_listed,
-                            &s));
-    TRY(s.error);
-    sort_unique(&s.described, sizeof(struct described));
-    sort_unique(&s.present, ID_SIZE);
-    const struct described *d = (const struct described *)s.described.data;
-    const size_t objects = s.described.size / sizeof *d;
-    TRY(kmip_parallel(c, objects, read_owners, &s));
-    REQUIRE(ringkeep_logged_in(c->client, c->keyring), ERR_LOGIN_REQUIRED);
-    for (size_t at = 0; at < objects; at++) {
-        TRY(add_to_owners(&d[at], owned, count));
+    const struct record_store s = { c->client, c->keyring };
+    for (size_t i = 0; i < count; i++) {
+        const struct record_scan scan = { .space = stored_row(STORED_KMIP_STATE)->space,
+                                          .owner = owned[i].owner,
+                                          .flags = RINGKEEP_LINEARIZABLE,
+                                          .cb = take_state,
+                                          .arg = &owned[i] };
+        TRY(record_scan(&s, &scan));
+        if (owned[i].ids.size > 0) {
+            TRY(drop_destroyed(&s, &owned[i].ids));
+        }
     }
+    REQUIRE(ringkeep_logged_in(c->client, c->keyring), ERR_LOGIN_REQUIRED);
     return ERR_OK;
 }
 

@@ -12,7 +12,8 @@ struct kmip_owned {
     struct buf ids; /* of the objects that it owns or shares; the caller drops it */
 };
 
-/* For a command, whose process has no index. It reads each object's record once, and keeps none. */
+/* For a command, whose process has no index. It reads the records that the search index gives
+ * for these owners, and keeps none. */
 enum err kmip_owners_find(struct kmip_call *c, struct kmip_owned *owned, size_t count) MUST_USE;
 
 /* A certificate without a subject owns objects by its public key (key_der_subject), and loses them

@@ -60,25 +60,22 @@ static enum err describe(struct application *a)
     return ERR_OK;
 }
 
+struct wanted {
+    const char *owner, *policy;
+};
+
+static bool is_wanted(const void *arg, const json_t *token)
+{
+    const struct wanted *w = arg;
+    return strcmp(text_of(token, "owner"), w->owner) == 0 && !credential_has_expired(token) &&
+           (w->policy == NULL || list_has(json_object_get(token, "policies"), w->policy));
+}
+
 /* Collects the accessors of the role's tokens; with `policy`, only of those that have it. */
 static enum err find_tokens(const struct application *a, const char *policy, json_t *out)
 {
-    json_auto_t *names = json_array();
-    TRY(store_names(a->store, SPACE_TOKEN, names));
-    for (size_t i = 0; i < json_array_size(names); i++) {
-        json_auto_t *token = NULL;
-        struct ringkeep_record r = { SPACE_TOKEN, text_at(names, i), 0 };
-        const enum err e = store_read(a->store, &r, 0, &token);
-        if (e != ERR_NOTFOUND && e != ERR_BAD_CONTENT) {
-            TRY(e);
-        }
-        if (strcmp(text_of(token, "owner"), a->owner) == 0 && !credential_has_expired(token) &&
-            (policy == NULL || list_has(json_object_get(token, "policies"), policy)) &&
-            json_array_append(out, json_array_get(names, i)) != 0) {
-            return ERR_NOMEM;
-        }
-    }
-    return ERR_OK;
+    return credential_find(a->store, SPACE_TOKEN, a->owner, is_wanted,
+                           &(struct wanted){ a->owner, policy }, out);
 }
 
 /* A role is written first. If it is still absent, what was read until now is not the work of a

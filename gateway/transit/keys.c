@@ -31,12 +31,15 @@ static bool read_public(void *arg, const struct ringkeep_object *object)
 
 /* Prefers the public parts in the private key, since anyone with the SMK can forge public
  * objects. */
-enum err transit_public_key(struct gateway_mount *m,
-                            const struct ringkeep_named_version *version,
-                            struct keyfile_public *out)
+static enum err public_key_of(struct gateway_mount *m,
+                              const struct ringkeep_named_version *version,
+                              struct bytes private_key,
+                              struct keyfile_public *out)
 {
     struct public_reading r = { out, ERR_NOTFOUND, false };
-    TRY((enum err)ringkeep_find_object(m->client, m->keyring_id, version->key_id, read_public, &r));
+    REQUIRE(private_key.size > 0, ERR_NOTFOUND);
+    x509_keyfile_drop_public(out);
+    r.error = client_public_key(private_key, out);
     if (r.error == ERR_OK && out->modulus.size + out->point.size == 0 && version->has_public) {
         const struct record_store store = { m->client, m->keyring_id };
         const enum err e = named_check_public(&store, version);
@@ -46,6 +49,27 @@ enum err transit_public_key(struct gateway_mount *m,
                                            read_public, &r));
     }
     return r.error;
+}
+
+/* Leaves *out empty if the version was destroyed. */
+static enum err read_version(struct gateway_mount *m,
+                             const struct ringkeep_named_version *version,
+                             struct buf *out)
+{
+    struct ringkeep_object o;
+    const enum err e = record_find(&(struct record_store){ m->client, m->keyring_id },
+                                   version->key_id, 0, out, &o);
+    REQUIRE(e == ERR_OK || e == ERR_NOTFOUND, e);
+    return ERR_OK;
+}
+
+enum err transit_public_key(struct gateway_mount *m,
+                            const struct ringkeep_named_version *version,
+                            struct keyfile_public *out)
+{
+    BUF_SCOPED attributes = { 0 };
+    TRY(read_version(m, version, &attributes));
+    return public_key_of(m, version, buf_bytes(&attributes), out);
 }
 
 enum err transit_verifying_key(struct gateway_mount *m,
@@ -196,12 +220,12 @@ static enum err derived_public(struct call *c,
 
 static enum err write_chain(struct call *c,
                             const struct ringkeep_named *key,
-                            const struct ringkeep_named_version *version)
+                            const struct version_chains *chains,
+                            struct bytes attributes)
 {
     BUF_SCOPED pem = { 0 };
-    const struct record_store store = { c->mount->client, c->mount->keyring_id };
-    if (!key->derived) {
-        const enum err e = version_chain_get(&store, version, &pem);
+    if (!key->derived && attributes.size > 0) {
+        const enum err e = version_chain_get(chains, attributes, &pem);
         REQUIRE(e == ERR_OK || e == ERR_NOTFOUND, e);
     }
     writer_json(&c->out, json_stringn(pem.size == 0 ? "" : (const char *)pem.data, pem.size));
@@ -210,15 +234,18 @@ static enum err write_chain(struct call *c,
 
 static enum err write_pair(struct call *c,
                            const struct ringkeep_named *key,
+                           const struct version_chains *chains,
                            const struct ringkeep_named_version *version)
 {
     PUBLIC_PARTS_SCOPED parts = { 0 };
+    BUF_SCOPED attributes = { 0 };
     char created[TIME_TEXT];
     enum err e;
     if (key->derived) {
         e = derived_public(c, key, version->version, &parts);
     } else {
-        e = transit_public_key(c->mount, version, &parts);
+        TRY(read_version(c->mount, version, &attributes));
+        e = public_key_of(c->mount, version, buf_bytes(&attributes), &parts);
     }
     /* list the other versions if this one was destroyed, or is disabled and so cannot derive */
     if (e != ERR_NOTFOUND && e != ERR_KEY_DISABLED) {
@@ -234,7 +261,7 @@ static enum err write_pair(struct call *c,
         parts.modulus.size > 0 || (curve != NULL && parts.point.size > 0) ? PUBLIC_PEM : PUBLIC_RAW;
     TRY(write_public(&c->out, &parts, format));
     writer_text(&c->out, ",\"certificate_chain\":");
-    TRY(write_chain(c, key, version));
+    TRY(write_chain(c, key, chains, buf_bytes(&attributes)));
     writer_text(&c->out, "}");
     return ERR_OK;
 }
@@ -328,7 +355,11 @@ static enum err describe(struct call *c, const struct ringkeep_named *key)
         type == CKK_RSA || type == CKK_EC || type == CKK_EC_EDWARDS || type == CKK_ML_DSA;
     struct writer *w = &c->out;
     struct abilities can = { 0 };
+    VERSION_CHAINS_SCOPED chains = { .store = { c->mount->client, c->mount->keyring_id } };
     TRY(find_abilities(c, key, &can));
+    if (pair && !key->derived) {
+        TRY(version_chains_prepare(&chains, key->latest_version - s->min_decryption_version + 1));
+    }
     const bool produces = can.newest == key->latest_version && (can.flags & RESTRICTION_USE) == 0;
     warn_of_limits(c, key, &can);
     call_begin_data(c);
@@ -363,7 +394,7 @@ static enum err describe(struct call *c, const struct ringkeep_named *key)
             writer_number(w, version.created_s);
             continue;
         }
-        TRY(write_pair(c, key, &version));
+        TRY(write_pair(c, key, &chains, &version));
     }
     writer_text(w, "}}");
     call_end_data(c);
@@ -606,17 +637,20 @@ static enum err read_format(struct call *c, uint64_t type, enum public_format *o
 
 static enum err export_version(struct call *c,
                                const struct ringkeep_named *key,
+                               const struct version_chains *chains,
                                uint32_t number,
                                enum public_format format)
 {
     PUBLIC_PARTS_SCOPED parts = { 0 };
+    BUF_SCOPED attributes = { 0 };
     struct ringkeep_named_version version;
     TRY((enum err)ringkeep_named_select(key, number, RINGKEEP_VERIFY, &version));
     writer_format(&c->out, "\"%u\":", number);
+    TRY(read_version(c->mount, &version, &attributes));
     if (c->route->variant == EXPORT_CHAIN) {
-        return write_chain(c, key, &version);
+        return write_chain(c, key, chains, buf_bytes(&attributes));
     }
-    TRY(transit_public_key(c->mount, &version, &parts));
+    TRY(public_key_of(c->mount, &version, buf_bytes(&attributes), &parts));
     return write_public(&c->out, &parts, format);
 }
 
@@ -641,17 +675,19 @@ enum err transit_export_public(struct call *c)
         (!number_parse(wanted + (wanted[0] == 'v'), &last) || last == 0)) {
         return call_fail(c, 400, "invalid key version: use a number or 'latest'");
     }
+    const uint32_t first = wanted[0] != '\0' ? last : key->settings.min_decryption_version;
+    VERSION_CHAINS_SCOPED chains = { .store = { c->mount->client, c->mount->keyring_id } };
     if (c->route->variant == EXPORT_PUBLIC_KEY) {
         TRY(read_format(c, key->key_type, &format));
     } else {
         /* Another client may just have stored it. Without a majority, one member's state serves. */
         (void)!client_catch_up(c->mount->client, c->mount->keyring_id, LIMIT_GATEWAY_CHAIN_WAIT_MS);
+        TRY(version_chains_prepare(&chains, last - first + 1));
     }
     call_begin_data(c);
     writer_format(&c->out, "{\"name\":\"%s\",\"type\":\"%s\",\"keys\":{", key->name, key->type);
-    for (uint32_t n = wanted[0] != '\0' ? last : key->settings.min_decryption_version; n <= last;
-         n++) {
-        TRY(export_version(c, key, n, format));
+    for (uint32_t n = first; n <= last; n++) {
+        TRY(export_version(c, key, &chains, n, format));
         writer_text(&c->out, n < last ? "," : "}}");
     }
     call_end_data(c);

@@ -4,6 +4,7 @@
 
 #include "command.pb-c.h"
 #include "keyring/apply/internal.h"
+#include "proto/stored/schedule.h"
 #include "proto/version.h"
 
 static enum err forget_retired(struct apply *a)
@@ -38,13 +39,18 @@ enum err apply_gateway_put(struct apply *a, const struct Ringkeep__Command *c)
 enum err apply_rotation_put(struct apply *a, const struct Ringkeep__Command *c)
 {
     const Ringkeep__RotationPut *m = c->rotation_put;
+    ROW_SCOPED Ringkeep__KeyringRow *keyring = NULL;
     uint8_t due[8];
     REQUIRE(a->cluster->cluster_version >= COMMAND_WITH_WATCHED &&
                 apply_sized(m->keyring_id, ID_SIZE),
             ERR_MALFORMED);
     const struct rows_key key = rows_key_number(wire_bytes(m->keyring_id), m->handle);
-    TRY(rows_exist(a->v, STORE_KEYRINGS, wire_bytes(m->keyring_id)));
-    TRY(rows_exist(a->v, STORE_HANDLES, rows_key_bytes(&key)));
+    TRY(rows_get_keyring(a->v, wire_bytes(m->keyring_id), &keyring));
+    if (m->handle == SCHEDULES_COMPLETE) {
+        REQUIRE(m->due_s < keyring->next_handle, ERR_NOTFOUND);
+    } else {
+        TRY(rows_exist(a->v, STORE_HANDLES, rows_key_bytes(&key)));
+    }
     rows_put_be64(due, m->due_s);
     return store_txn_put(a->t, STORE_ROTATIONS, rows_key_bytes(&key), bytes_of(due, sizeof due));
 }

@@ -10,6 +10,7 @@
 
 #define NO_HANDLE UINT64_MAX
 #define PREFIX_SIZE (ID_SIZE + 1u) /* keyring id and row kind */
+#define OWNER_ROWS 256u            /* examined in one step of a search by owner */
 
 enum row_kind { ROW_CURSOR = 'c', ROW_OBJECT = 'o', ROW_TAG = 't', ROW_UNREADABLE = 'u' };
 
@@ -295,7 +296,7 @@ static enum err leapfrog(const struct store_view *v,
     *agreed = true;
     for (unsigned i = SEARCH_ATTRIBUTES; i-- > 0 && *at != NO_HANDLE;) { /* CKA_CLASS comes last */
         const uint64_t before = *at;
-        if (q->count[i] == 0) {
+        if (q->count[i] == 0 || (i == SEARCH_ID && q->by_owner)) {
             continue;
         }
         TRY(skip_to_tag(v, keyring_id, q, i, at));
@@ -303,6 +304,47 @@ static enum err leapfrog(const struct store_view *v,
         first = false;
     }
     REQUIRE(!first, ERR_USAGE);
+    return ERR_OK;
+}
+
+static bool matches_owner(const struct tags_query *q, struct bytes tags)
+{
+    bool all = true;
+    for (unsigned i = SEARCH_ATTRIBUTES; i-- > 0 && all && tags.size == SEARCH_TAGS;) {
+        const struct bytes tag = bytes_of(tags.data + (size_t)i * SEARCH_TAG, SEARCH_TAG);
+        all = q->count[i] == 0 || (i == SEARCH_ID && bytes_all_zero(tag));
+        for (unsigned k = 0; k < q->count[i] && !all; k++) {
+            all = memcmp(tag.data, q->tag[i][k], SEARCH_TAG) == 0;
+        }
+    }
+    return all;
+}
+
+/* No row lists the objects that lack a tag, so this reads the objects' own rows, from the step's
+ * handle to the first match below `end`. */
+static enum err skip_other_owners(const struct store_view *v,
+                                  const uint8_t *keyring_id,
+                                  const struct tags_query *q,
+                                  uint64_t end,
+                                  struct tags_step *step)
+{
+    STORE_CURSOR_SCOPED *c = NULL;
+    const struct rows_key prefix = prefix_of(keyring_id, ROW_OBJECT, NULL);
+    const struct rows_key from = key_of(keyring_id, ROW_OBJECT, NULL, step->handle);
+    struct bytes key, tags;
+    TRY(store_cursor_open(v, STORE_TAGS, rows_key_bytes(&prefix), rows_key_bytes(&from), &c));
+    for (unsigned i = 0; i < OWNER_ROWS; i++) {
+        const enum err e = store_cursor_next(c, &key, &tags);
+        REQUIRE(e == ERR_OK || e == ERR_NOTFOUND, e);
+        REQUIRE(e != ERR_OK || key.size == from.size, ERR_CORRUPT);
+        if (e != ERR_OK || rows_get_be64(key.data + PREFIX_SIZE) >= end) {
+            break;
+        }
+        *step = (struct tags_step){ rows_get_be64(key.data + PREFIX_SIZE), matches_owner(q, tags) };
+        if (step->candidate) {
+            break;
+        }
+    }
     return ERR_OK;
 }
 
@@ -324,8 +366,11 @@ enum err tags_next(const struct store_view *v,
     }
     if (unindexed <= at) {
         *out = (struct tags_step){ unindexed, true };
-    } else {
-        *out = (struct tags_step){ agreed ? at : at - 1, agreed };
+        return ERR_OK;
+    }
+    *out = (struct tags_step){ agreed ? at : at - 1, agreed };
+    if (agreed && q->by_owner) {
+        return skip_other_owners(v, keyring_id, q, unindexed, out);
     }
     return ERR_OK;
 }

@@ -70,6 +70,9 @@ enum err tags_backlog(const struct store_view *v,
 struct tags_query {
     uint8_t tag[SEARCH_ATTRIBUTES][SEARCH_KEYS][SEARCH_TAG];
     unsigned count[SEARCH_ATTRIBUTES];
+    /* The tags of SEARCH_ID are those of a record's owner (proto/stored/owner.h). An object without
+     * that tag matches too, because it may have several owners, or be indexed by release 1.0.0. */
+    bool by_owner;
 };
 struct tags_step {
     uint64_t handle; /* no candidate is between `after` and this handle */

@@ -4,7 +4,8 @@
  * security rule depends on it. Backups omit it, because every running gateway repeats it.
  *
  * A row of STORE_ROTATIONS goes with the record's handle, which each write of the record replaces.
- * It thus never outlives the schedule that it describes, whichever program ends that. */
+ * It thus never outlives the schedule that it describes, whichever program ends that. The search
+ * for due keys relies on the rows as far as they are complete (proto/stored/schedule.h). */
 #ifndef RINGKEEP_KEYRING_STORE_WATCHED_H
 #define RINGKEEP_KEYRING_STORE_WATCHED_H
 

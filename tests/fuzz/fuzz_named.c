@@ -15,6 +15,7 @@
 #include "proto/stored/kmip_revocation.h"
 #include "proto/stored/kmip_state.h"
 #include "proto/stored/merge.h"
+#include "proto/stored/owner.h"
 #include "tests/fuzz/fuzz.h"
 
 #define STREAM_SCOPED __attribute__((cleanup(encrypted_stream_drop))) struct encrypted_stream
@@ -92,6 +93,9 @@ static void stored(struct bytes data)
               "KMIP records have an order");
     fuzz_must(kmip_state_may_follow(data, data), "a protected KMIP record cannot be saved again");
     (void)kmip_state_may_follow(first, second);
+    fuzz_must(stored_owner_of(STORED_KMIP_STATE, data).size <= data.size &&
+                  stored_owner_of(STORED_TOKEN, data).size <= data.size,
+              "an owner exceeds its record");
     for (struct kmip_claims i = { .attributes = attributes }; kmip_claims_next(&i);) {
         uint8_t common[ID_SIZE];
         fuzz_must(kmip_state_common_claim(i.name, common) || i.own_follows,

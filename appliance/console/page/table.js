@@ -42,6 +42,8 @@ function pager(offset, total, show) {
 /** @param {List} spec */
 export function list(spec) {
   const query = { search: "", sort: spec.sort || spec.columns[0].field, order: spec.descending ? "desc" : "asc", offset: 0, limit: PAGE_ROWS };
+  let chosen = false; // the user has chosen the order
+  let sorted = true; // the member has applied it
   const label = `Search ${spec.name.replace(/^[A-Z][a-z]/, (start) => start.toLowerCase())}`;
   const search = h("input", { type: "search", "aria-label": label, placeholder: label, maxlength: 64 });
   const range = h("span", { role: "status", class: "hint" });
@@ -52,27 +54,30 @@ export function list(spec) {
   /** @param {Json} change */
   function show(change) {
     Object.assign(query, { offset: 0 }, change);
+    chosen ||= "sort" in change;
     reload(element);
   }
 
   /** @param {boolean} background */
   async function load(background) {
-    const page = await spec.load(query, background);
+    const page = await spec.load(query, background, !chosen);
     if (page.rows.length > 0 || query.offset === 0) return page;
     query.offset = Math.max(0, Math.ceil(page.total / PAGE_ROWS) - 1) * PAGE_ROWS; // the list has shrunk
-    return spec.load(query, background);
+    return spec.load(query, background, !chosen);
   }
 
   /** @param {Column} column */
   function head(column) {
     if (spec.fixed || !column.field) return columnHead(column);
-    const order = query.sort === column.field && `${query.order}ending`;
+    const order = sorted && query.sort === column.field && `${query.order}ending`;
     return columnHead(column, button(column.title, () => show({ sort: column.field, order: order === "ascending" ? "desc" : "asc" })), order);
   }
 
   /** @param {Json} page */
-  function render({ rows, total, as_of: asOf, warning }) {
-    const text = total > 0 ? `${count(query.offset + 1)}–${count(query.offset + rows.length)} of ${count(total)}` : "No matches";
+  function render({ rows, total, more, unsorted, as_of: asOf, warning }) {
+    sorted = !unsorted;
+    const all = more ? "many" : count(total);
+    const text = total > 0 ? `${count(query.offset + 1)}–${count(query.offset + rows.length)} of ${all}` : "No matches";
     if (range.textContent !== text) fill(range, text);
     toolbar.hidden = total <= (spec.fixed ? PAGE_ROWS : 0) && !query.search;
     return [

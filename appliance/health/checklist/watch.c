@@ -8,6 +8,7 @@
 #include "appliance/command/step.h"
 #include "appliance/health/checklist/internal.h"
 #include "base/utc.h"
+#include "proto/stored/schedule.h"
 
 #include <command.pb-c.h>
 
@@ -111,9 +112,11 @@ static enum err watch_rotations(struct watch *w, const struct store_view *view, 
                           &cursor));
     for (unsigned i = 0; i < ROTATION_ROWS; i++) {
         TRY(store_cursor_next(cursor, &key, &due));
-        REQUIRE(key.size > ID_SIZE && due.size == sizeof(uint64_t), ERR_CORRUPT);
+        REQUIRE(key.size == ID_SIZE + sizeof(uint64_t) && due.size == sizeof(uint64_t),
+                ERR_CORRUPT);
         const uint64_t due_s = rows_get_be64(due.data);
-        if (due_s < now_s && now_s - due_s >= OVERDUE_S) {
+        if (due_s < now_s && now_s - due_s >= OVERDUE_S &&
+            rows_get_be64(key.data + ID_SIZE) != SCHEDULES_COMPLETE) {
             note_overdue(&w->found, view, key.data, due_s);
         }
     }

@@ -5,9 +5,11 @@
 
 #include "hsm-sim/core/worker/module_binding.h"
 #include "hsm-sim/core/worker/internal.h"
+#include "proto/key/pkcs11_numbers.h"
 #include "proto/key/search.h"
 #include "proto/key/template.h"
 #include "proto/stored/key_lineage.h"
+#include "proto/stored/owner.h"
 
 _Static_assert(SEARCH_TAG == SEAL_TAG && SEARCH_KEYS == SEAL_RING_KEYS, "one size on both sides");
 _Static_assert(SEARCH_TAGS_SECTION < CORE_SECTIONS, "a section of the reply");
@@ -47,6 +49,31 @@ static enum err read_key_record(const struct session_keys *keys,
     return ERR_OK;
 }
 
+/* Leaves *out unchanged unless the record names one owner. */
+static enum err tag_owner(const struct session_keys *keys,
+                          const struct seal_key *key,
+                          enum stored_kind kind,
+                          struct bytes blob,
+                          uint8_t *out)
+{
+    static const struct seal_source store;
+    BUF_SCOPED plain = { 0 };
+    struct seal_opened o;
+    struct bytes value, owner = { 0 };
+    uint8_t *at = NULL;
+    TRY(buf_reserve(&plain, blob.size, LIMIT_BLOB, &at));
+    TRY(seal_open(blob, &keys->ring, &store, SEAL_K, at, blob.size, &o));
+    if (stored_record_value(o.header.object_id, o.info.material, &value) == ERR_OK) {
+        owner = stored_owner_of(kind, value);
+    }
+    enum err e = ERR_OK;
+    if (owner.size > 0 && owner.size <= LIMIT_SEARCH_VALUE) {
+        e = seal_tag(key, CKA_OWNER, owner, out);
+    }
+    seal_opened_wipe(&o, at, blob.size);
+    return e;
+}
+
 /* Also reads a named key's record into *k, which must be zero. Another object with the label of
  * these records gets its own id as the last tag, so that it does not seem to await indexing. */
 static enum err tag_blob(const struct session_keys *keys,
@@ -64,12 +91,18 @@ static enum err tag_blob(const struct session_keys *keys,
         return ERR_OK;
     }
     TRY(tags_of(key, attributes, out));
-    if (h.kind != BLOB_TOKEN || search_value(attributes, SEARCH_ID).size > 0 ||
-        !bytes_equal(search_value(attributes, SEARCH_LABEL),
+    if (h.kind != BLOB_TOKEN || search_value(attributes, SEARCH_ID).size > 0) {
+        return ERR_OK;
+    }
+    const enum stored_kind kind = stored_kind_of(h.object_id, attributes, NULL);
+    if (stored_may_have_owner(kind)) {
+        return tag_owner(keys, key, kind, blob, last);
+    }
+    if (!bytes_equal(search_value(attributes, SEARCH_LABEL),
                      bytes_of_text(STORED_LABEL_PREFIX "key"))) {
         return ERR_OK;
     }
-    if (stored_kind_of(h.object_id, attributes, NULL) == STORED_KEY_STATE) {
+    if (kind == STORED_KEY_STATE) {
         TRY(read_key_record(keys, blob, k));
     }
     if (k->oldest == 0 || !key_part_id(k, 1, KEY_PART_KEY, last)) {
@@ -196,10 +229,15 @@ enum err worker_search_tags(struct worker *w, const struct core_request *r, stru
 {
     struct session_keys *keys = NULL;
     TRY(worker_keys_get(w, r->handle, &keys));
-    TRY(template_check(r->section[CORE_IN(SEARCH_TAGS, template)]));
+    const struct bytes list = r->section[CORE_IN(SEARCH_TAGS, template)];
+    TRY(template_check(list));
+    const struct bytes owner = stored_owner_wanted(list);
     for (unsigned i = 0; i < SEARCH_ATTRIBUTES; i++) {
-        TRY(answer_tags(keys, search_type(i),
-                        search_value(r->section[CORE_IN(SEARCH_TAGS, template)], i), a));
+        if (i == SEARCH_ID && owner.size > 0) {
+            TRY(answer_tags(keys, CKA_OWNER, owner, a));
+        } else {
+            TRY(answer_tags(keys, search_type(i), search_value(list, i), a));
+        }
     }
     return ERR_OK;
 }

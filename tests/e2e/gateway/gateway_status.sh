@@ -78,11 +78,11 @@ t "the advised command rotates them" retry_ok 20 "a login after the clock's step
 t "the members have metrics" eval 'monitor m1 && monitor m2'
 count() { sleep 2 && echo $(($(metric m1 'requests_total.kind="uses"') + $(metric m2 'requests_total.kind="uses"'))); } # The page is cached.
 pass_costs() { local before; before=$(count) && key rotate demo --if-due && is $(($(count) - before)) "$1"; }
-t "a pass with nothing to do only lists the known schedules" pass_costs 2
+t "a pass with nothing to do lists the known schedules, and notes that they are complete" pass_costs 2
 t "a scheduled key is undeleted" key undelete demo deleted
-t "the next pass rotates it, and reports only that key" pass_costs 3
+t "the next pass rotates it, and reports only that key, before and after" pass_costs 4
 t "a key that is not due is undeleted" eval 'key destroy demo deleted && key undelete demo deleted'
 t "the next pass reports only that key" pass_costs 3
-t "the pass after it reports none" pass_costs 2
+t "the pass after it only lists them" pass_costs 1
 hang_is_reported
 e2e_finish

@@ -162,7 +162,7 @@ function keyList(keys) {
     fill(toggle, byKey ? "Show objects" : "Show keys");
     fill(rows, list({
       name: byKey ? "Keys" : "Objects",
-      load: (query) => keys.call("list", { ...query, keys: byKey }),
+      load: (query, _, anyOrder) => keys.call("list", { ...query, keys: byKey, any_order: anyOrder }),
       empty: "This keyring has no keys yet.",
       columns: byKey ? keyColumns(keys.keyring) : OBJECT_COLUMNS,
       actions: (row) => actions(keys, row),
