@@ -73,6 +73,16 @@ static void on_record(struct console_task *t, json_t *line)
     }
 }
 
+/* Returns how many of each member's last records decide the page, or 0 if it needs them all. One
+ * more than the page has shows whether another follows. */
+static size_t last_needed(const struct console_task *t)
+{
+    const struct paging *p = &t->paging;
+    const bool newest = json_array_size(json_object_get(t->in, "terms")) == 0 &&
+                        p->search[0] == '\0' && strcmp(p->sort, "time") == 0 && p->descending;
+    return newest ? p->offset + p->limit + 1 : 0;
+}
+
 /* Neither a member that is down nor encrypted records may hide the other records. */
 static void on_searched(struct console_task *t, json_t *result)
 {
@@ -86,6 +96,8 @@ static void on_searched(struct console_task *t, json_t *result)
         console_put(page, "warning", json_incref(json_object_get(t->held, "text")));
         console_put(page, "unrecorded", json_incref(json_object_get(t->held, "unrecorded")));
         console_put(page, "encrypted", json_boolean(code == ERR_WRONG_KEY));
+        console_put(page, "more",
+                    json_boolean(last_needed(t) > 0 && t->paging.total >= last_needed(t)));
         console_reply(t, page);
     }
 }
@@ -100,6 +112,9 @@ void console_audit(struct console_task *t)
     } else if (console_permits(t, "audit read") && console_open_paging(t)) {
         json_t *arguments = json_pack("[s s s s]", "--all-members", "--", "audit", "search");
         (void)json_array_extend(arguments, terms);
+        if (last_needed(t) > 0) {
+            (void)json_array_append_new(arguments, json_sprintf("last=%zu", last_needed(t)));
+        }
         t->on_line = on_record;
         console_cli(t, arguments, bytes_of(NULL, 0), on_searched);
     }

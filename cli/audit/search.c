@@ -7,6 +7,8 @@
 #include <sys/stat.h>
 
 #include "base/clock.h"
+#include "base/minimum.h"
+#include "base/parse.h"
 #include "base/shell_word.h"
 #include "cli/internal.h"
 #include "cli/format.h"
@@ -20,6 +22,9 @@
 
 #define HEX_DIGITS "0123456789abcdefABCDEF"
 #define ID_DIGITS 32u /* length of an id; a shorter hex string, such as "ca", may be a name */
+#define LAST_MAX 100000u
+#define RECORD_BYTES 1024u /* enough for most records, with their share of the seals */
+#define WIDER 8u           /* how much more is read if the end of a log has too few results */
 
 enum term_kind {
     TERM_WORD,
@@ -28,6 +33,7 @@ enum term_kind {
     TERM_NAME,
     TERM_KEY,
     TERM_MEMBER,
+    TERM_LAST,
     TERM_AFTER, /* from here on, they select a period */
     TERM_BEFORE,
     TERM_DAY
@@ -45,7 +51,7 @@ static const struct {
     { "key", TERM_KEY },          { "digest", TERM_TEXT },    { "signature", TERM_TEXT },
     { "public_key", TERM_TEXT },  { "day", TERM_DAY },        { "caller", TERM_TEXT },
     { "caller_role", TERM_TEXT }, { "accessor", TERM_TEXT },  { "request_id", TERM_TEXT },
-    { "operation", TERM_TEXT },
+    { "operation", TERM_TEXT },   { "last", TERM_LAST },
 };
 #define FIELDS (sizeof fields / sizeof fields[0])
 
@@ -53,6 +59,7 @@ struct term {
     enum term_kind kind;
     const char *field, *value;
     char time[24];
+    uint64_t count;
     struct audit_name name;
     json_t *ids;      /* of a key's objects; owned */
     bool may_be_name; /* a key that looks like an id */
@@ -63,6 +70,11 @@ struct unsealed {
     uint64_t n;
     uint8_t leaf[AUDIT_HASH];
     struct buf line;
+};
+
+struct result {
+    struct buf line;
+    const char *member;
 };
 
 struct searching {
@@ -78,6 +90,8 @@ struct searching {
     uint8_t plain[AUDIT_PLAIN];   /* the record that was decrypted last */
     uint64_t unread, damaged;     /* encrypted records without a key, and those that it fails on */
     char missing[AUDIT_KEY_TEXT]; /* the id of the last key that was needed but not given */
+    uint64_t last, results;       /* of the term last=, or 0, and in the current input */
+    struct result *latest;        /* a ring of `last` results */
     bool printed;
     bool of_callers;   /* a term matches only what gateways have stated */
     uint64_t left_out; /* statements that the searched period lacks */
@@ -153,6 +167,9 @@ static enum err read_term(struct cli *s, const char *text, struct term *t)
                          "or yesterday (UTC)",
                          text);
     }
+    if (t->kind == TERM_LAST && (!decimal_parse(t->value, LAST_MAX, &t->count) || t->count == 0)) {
+        return cli_error(s, ERR_USAGE, "audit search: last= takes a number from 1 to %u", LAST_MAX);
+    }
     if (t->kind == TERM_NUMBER && !consists_of(t->value, "0123456789")) {
         return cli_error(s, ERR_USAGE, "audit search: '%s' needs a whole number", text);
     }
@@ -192,7 +209,8 @@ static bool matches(const struct term *t, const json_t *record, struct bytes lin
     if (t->kind == TERM_KEY) {
         return audit_uses_is_of_key(record, t->value, t->ids);
     }
-    return t->kind == TERM_MEMBER || (text[0] != '\0' && strcasestr(text, t->value) != NULL);
+    return t->kind == TERM_MEMBER || t->kind == TERM_LAST ||
+           (text[0] != '\0' && strcasestr(text, t->value) != NULL);
 }
 
 /* -- records ---------------------------------------------------------------------------------- */
@@ -430,10 +448,23 @@ static void print(struct searching *x, struct bytes line, const char *member)
     json_decref(name);
 }
 
+static enum err add_result(struct searching *x, struct bytes line, const char *member)
+{
+    if (x->last == 0) {
+        print(x, line, member);
+        return ERR_OK;
+    }
+    struct result *r = &x->latest[x->results++ % x->last];
+    r->member = member;
+    buf_clear(&r->line);
+    return buf_append(&r->line, line, line.size);
+}
+
 /* Prints or discards the waiting results that this seal covers. If `seal` is NULL, prints all of
  * them. */
-static void release(struct searching *x, const struct audit_seal *seal)
+static enum err release(struct searching *x, const struct audit_seal *seal)
 {
+    enum err e = ERR_OK;
     const struct audit_known_head *h = NULL;
     if (seal != NULL) {
         h = audit_heads_of_core(x->heads, seal->core);
@@ -451,24 +482,24 @@ static void release(struct searching *x, const struct audit_seal *seal)
         }
         taken[seal == NULL ? 0 : at] = true;
         /* A record without a seal may be the wanted member's, so it is not hidden. */
-        if (x->member == NULL || seal == NULL ||
-            memcmp(seal->core, x->member->core, ID_SIZE) == 0) {
-            print(x, buf_bytes(&u->line), h == NULL ? NULL : h->member);
+        if (e == ERR_OK && (x->member == NULL || seal == NULL ||
+                            memcmp(seal->core, x->member->core, ID_SIZE) == 0)) {
+            e = add_result(x, buf_bytes(&u->line), h == NULL ? NULL : h->member);
         }
         buf_drop(&u->line);
     }
     x->waiting_count = kept;
+    return e;
 }
 
 /* `stored` is the line before decryption, which is what its seal covers. */
 static enum err found(struct searching *x, struct bytes line, struct bytes stored)
 {
     if (!x->by_seal) {
-        print(x, line, x->from->member);
-        return ERR_OK;
+        return add_result(x, line, x->from->member);
     }
     if (x->waiting_count == LIMIT_AUDIT_UNSEALED) {
-        release(x, NULL);
+        TRY(release(x, NULL));
     }
     struct unsealed *u = &x->waiting[x->waiting_count];
     *u = (struct unsealed){ .n = audit_record_number(line) };
@@ -498,7 +529,7 @@ static enum err search_line(void *arg, struct bytes line, bool relayed)
     struct audit_seal seal;
     (void)relayed;
     if (x->waiting_count > 0 && audit_seal_read(line, &seal) == ERR_OK && !seal.mark) {
-        release(x, &seal);
+        TRY(release(x, &seal));
     }
     const struct bytes stored = line;
     json_t *record = read_record(x, &line);
@@ -518,12 +549,44 @@ static enum err search_line(void *arg, struct bytes line, bool relayed)
     return found(x, line, stored);
 }
 
+/* What a name stands for is learned from the whole log. */
+static bool needs_whole_log(const struct searching *x)
+{
+    for (const struct term *t = x->term; t < x->term + x->terms; t++) {
+        if (t->kind == TERM_NAME) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* For last=, this tries the end of a member's log, then more of it, and then all. */
+static enum err search_enough(struct searching *x)
+{
+    const uint64_t tail = needs_whole_log(x) ? 0 : x->last * RECORD_BYTES;
+    const uint64_t unread = x->unread, damaged = x->damaged, left_out = x->left_out;
+    const struct audit_coverage coverage = x->coverage;
+    for (x->from->tail = tail;; x->from->tail = x->from->tail == tail ? WIDER * tail : 0) {
+        x->results = 0;
+        TRY(audit_source_each(x->from, search_line, x));
+        if (!x->from->partial || x->results >= x->last) {
+            return ERR_OK;
+        }
+        x->unread = unread;
+        x->damaged = damaged;
+        x->left_out = left_out;
+        x->coverage = coverage;
+    }
+}
+
 static enum err search_input(void *arg)
 {
     struct searching *x = arg;
-    const enum err e = audit_source_each(x->from, search_line, x);
-    release(x, NULL);
-    return e;
+    const enum err e = search_enough(x), released = release(x, NULL);
+    for (uint64_t i = x->results - minimum(x->results, x->last); i < x->results; i++) {
+        print(x, buf_bytes(&x->latest[i % x->last].line), x->latest[i % x->last].member);
+    }
+    return e != ERR_OK ? e : released;
 }
 
 static bool could_match_uses(const struct searching *x)
@@ -658,6 +721,11 @@ static enum err search(struct searching *x)
     if (x->of_callers && x->from->in == NULL && term_of(x, "member") == NULL) {
         s->options.all_members = true; /* a gateway tells any one of them */
     }
+    if (term_of(x, "last") != NULL) {
+        x->latest = calloc(term_of(x, "last")->count, sizeof *x->latest);
+        REQUIRE(x->latest != NULL, ERR_NOMEM);
+        x->last = term_of(x, "last")->count;
+    }
     TRY(resolve_member(x));
     TRY(resolve_names(x));
     TRY(resolve_keys(x));
@@ -690,6 +758,10 @@ enum err cli_audit_search(struct cli *s)
     for (size_t i = 0; i < x->terms; i++) {
         json_decref(x->term[i].ids);
     }
+    for (size_t i = 0; i < x->last; i++) {
+        buf_drop(&x->latest[i].line);
+    }
+    free(x->latest);
     audit_heads_drop(&x->heads);
     free(x);
     return e;

@@ -20,6 +20,8 @@
 
 #define CHUNK 65536u
 #define END_OF_FILE bytes_of("", 0)
+#define BEYOND_END (UINT64_C(1) << 48) /* an offset that no file reaches */
+#define FILES_MAX ((size_t)1 << 20)    /* of one member */
 
 /* -- encrypted files -------------------------------------------------------------------------- */
 
@@ -240,27 +242,115 @@ static enum err ask_chunk(struct audit_source *from,
     return ERR_OK;
 }
 
+struct place {
+    char file[256]; /* empty before the first file, and after the last */
+    uint64_t offset;
+};
+
+/* Reads the chunk at *at, and moves that on. *out belongs to the reply. */
+static enum err read_chunk(struct audit_source *from,
+                           struct place *at,
+                           struct cli_reply *r,
+                           struct bytes *out)
+{
+    char offset[24];
+    (void)snprintf(offset, sizeof offset, "%llu", (unsigned long long)at->offset);
+    TRY(ask_chunk(from, at->file, offset, r));
+    const Ringkeep__AdminField *next = admin_socket_field(r, "file");
+    const Ringkeep__AdminField *number = admin_socket_field(r, "offset");
+    const Ringkeep__AdminField *text = admin_socket_field(r, "text");
+    if (next == NULL || next->text == NULL || number == NULL || text == NULL || !text->has_data) {
+        return cli_error(from->s, ERR_PROTOCOL,
+                         "the member's response lacks a chunk of the audit log");
+    }
+    *out = text->data.len > 0 ? wire_bytes(text->data) : END_OF_FILE;
+    (void)snprintf(at->file, sizeof at->file, "%s", next->text);
+    at->offset = number->number;
+    return ERR_OK;
+}
+
+static enum err probe(struct audit_source *from, struct place *at, size_t *size)
+{
+    REPLY_SCOPED r = { 0 };
+    struct bytes chunk = END_OF_FILE;
+    TRY(read_chunk(from, at, &r, &chunk));
+    *size = chunk.size;
+    return ERR_OK;
+}
+
+/* No reply has a file's size, so this searches for the last chunk, and sets end->offset. */
+static enum err find_end(struct audit_source *from, struct place *end)
+{
+    uint64_t low = 0, high = BEYOND_END;
+    while (low < high) {
+        struct place at = *end;
+        const uint64_t offset = high == BEYOND_END ? minimum(8 * low, high - 1) : (low + high) / 2;
+        size_t size = 0;
+        at.offset = offset;
+        TRY(probe(from, &at, &size));
+        low = size > 0 ? offset + size : low;
+        high = size < CHUNK ? offset + size : high;
+    }
+    end->offset = low;
+    return ERR_OK;
+}
+
+/* Lists the files as struct place. A read beyond a file's end names the next. */
+static enum err list_files(struct audit_source *from, struct buf *out)
+{
+    struct place at = { .offset = 0 };
+    size_t size = 0;
+    TRY(probe(from, &at, &size));
+    while (at.file[0] != '\0') {
+        at.offset = BEYOND_END;
+        TRY(buf_append(out, bytes_of(&at, sizeof at), FILES_MAX * sizeof at));
+        TRY(probe(from, &at, &size));
+    }
+    return ERR_OK;
+}
+
+/* Leaves *out unchanged if the log is no longer than from->tail. */
+static enum err find_tail(struct audit_source *from, struct place *out)
+{
+    BUF_SCOPED files = { 0 };
+    uint64_t missing = from->tail;
+    TRY(list_files(from, &files));
+    for (size_t i = files.size / sizeof *out; i-- > 0 && !from->partial;) {
+        struct place *end = (struct place *)(void *)files.data + i;
+        TRY(find_end(from, end));
+        from->partial = end->offset > missing;
+        if (from->partial) {
+            *out = *end;
+            out->offset -= missing;
+        }
+        missing -= minimum(missing, end->offset);
+    }
+    return ERR_OK;
+}
+
 static enum err copy_member(struct audit_source *from, const struct relay *to)
 {
-    char file[256] = "", offset[24] = "0";
+    struct place at = { .offset = 0 };
+    if (from->tail != 0) {
+        TRY(find_tail(from, &at));
+    }
+    bool within_line = from->partial;
     do {
         REPLY_SCOPED r = { 0 };
-        TRY(ask_chunk(from, file, offset, &r));
-        const Ringkeep__AdminField *next = admin_socket_field(&r, "file");
-        const Ringkeep__AdminField *at = admin_socket_field(&r, "offset");
-        const Ringkeep__AdminField *text = admin_socket_field(&r, "text");
-        if (next == NULL || next->text == NULL || at == NULL || text == NULL || !text->has_data) {
-            return cli_error(from->s, ERR_PROTOCOL,
-                             "the member's response lacks a chunk of the audit log");
-        }
-        const struct bytes chunk = text->data.len > 0 ? wire_bytes(text->data) : END_OF_FILE;
+        struct bytes chunk = END_OF_FILE;
+        TRY(read_chunk(from, &at, &r, &chunk));
         if (chunk.size > 0) {
-            (void)snprintf(from->file, sizeof from->file, "%s", next->text);
+            (void)snprintf(from->file, sizeof from->file, "%s", at.file);
         }
-        TRY(to->cb(to->arg, chunk));
-        (void)snprintf(file, sizeof file, "%s", next->text);
-        (void)snprintf(offset, sizeof offset, "%llu", (unsigned long long)at->number);
-    } while (file[0] != '\0');
+        const uint8_t *end = within_line ? memchr(chunk.data, '\n', chunk.size) : NULL;
+        if (end != NULL) {
+            chunk = bytes_of(end, chunk.size - (size_t)(end - chunk.data));
+            within_line = false;
+        }
+        if (!within_line) {
+            TRY(to->cb(to->arg, chunk));
+        }
+    } while (at.file[0] != '\0');
     return ERR_OK;
 }
 
@@ -268,7 +358,7 @@ enum err audit_source_copy(struct audit_source *from, audit_chunk_cb cb, void *a
 {
     struct relay to = { cb, arg };
     struct stat st;
-    from->unread = false;
+    from->unread = from->partial = false;
     if (from->in == NULL) {
         return copy_member(from, &to);
     }

@@ -12,6 +12,8 @@ struct audit_source {
     char answered[LIMIT_NAME + 1]; /* the responding member's name, if it reports one */
     char file[256];         /* the name of the file that is being read, without its directory */
     bool unread;            /* the last failure was the member's, not the callback's */
+    uint64_t tail;          /* unless 0, only about so many of a member's last bytes are read */
+    bool partial;           /* `tail` has left something out */
     struct audit_keys keys; /* loaded on first use */
 };
 void audit_source_drop(struct audit_source *from);
