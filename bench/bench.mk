@@ -8,6 +8,7 @@
 ##   make bench-sks | bench-gateway | bench-ha | bench-stc | bench-module  one feature's figures
 ##   make bench-audit                the cost of the audit log
 ##   make bench-index [OBJECTS=1000000]  finding a key and listing keys in a large keyring
+##   make bench-jobs [KEYS=10000] [ALL=1]  what small jobs cost among ten times the keys, tokens and records
 ##   make bench-keyrings [KEYRINGS=35000]  what ten times the keyrings cost
 ##   make join-scale | backup-scale [OBJECTS=896000]  a join or a backup of a large cluster
 ##   make bench-export [KEYS="10000 100000"]  the time and memory of ringkeep-export
@@ -56,6 +57,10 @@ bench-index:
 	@deploy/install.sh build run bench
 	@$(MAKE) -s -j$$(nproc) programs $(BUILD)/tests/standalone/store_filler $(BUILD)/tests/standalone/index_client
 	@OBJECTS=$(OBJECTS) bench/index_scale.sh
+bench-jobs:
+	@deploy/install.sh build run bench gateway
+	@$(MAKE) -s -j$$(nproc) programs $(BUILD)/tests/standalone/index_client
+	@KEYS=$(KEYS) ALL=$(ALL) bench/small_jobs.sh
 bench-keyrings:
 	@deploy/install.sh build run bench
 	@$(MAKE) -s -j$$(nproc) programs $(BUILD)/ringkeep-bench $(BUILD)/ringkeep-bench-p11 $(QUICK_CORE)
@@ -95,4 +100,4 @@ bench-plot:
 	@$(MAKE) -s -j$$(nproc) programs $(BUILD)/ringkeep-bench $(BUILD)/ringkeep-bench-peers
 	@bench/plot.sh
 .PHONY: bench-quick bench-audit bench-index bench-build compose-bench join-scale backup-scale bench-peers bench-plot \
-  bench-export bench-keyrings bench-servers $(FEATURE_BENCHES)
+  bench-export bench-jobs bench-keyrings bench-servers $(FEATURE_BENCHES)

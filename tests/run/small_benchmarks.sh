@@ -21,6 +21,7 @@ benchmark bench-ha KEYRINGS=4 KEYS=20
 benchmark bench-stc
 benchmark bench-module
 benchmark bench-containers
+benchmark bench-jobs KEYS=100 ALL=1 RUNS=1
 benchmark bench-keyrings KEYRINGS=20
 benchmark bench-export KEYS=100
 benchmark join-scale OBJECTS=1000

@@ -474,9 +474,10 @@ def lists():
         "keyrings agree with the command line", page)
 
 
-for group in sys.argv[1:]:
-    try:
-        globals()[group]()
-    except (AssertionError, KeyError, OSError) as error:
-        check(False, f"{group} runs to its end", f"line {error.__traceback__.tb_next.tb_lineno}: {error!r}")
-sys.exit(1 if failures else 0)
+if __name__ == "__main__":
+    for group in sys.argv[1:]:
+        try:
+            globals()[group]()
+        except (AssertionError, KeyError, OSError) as error:
+            check(False, f"{group} runs to its end", f"line {error.__traceback__.tb_next.tb_lineno}: {error!r}")
+    sys.exit(1 if failures else 0)
