@@ -54,7 +54,7 @@ export function list(spec) {
   /** @param {Json} change */
   function show(change) {
     Object.assign(query, { offset: 0 }, change);
-    chosen ||= "sort" in change;
+    chosen = chosen || "sort" in change;
     reload(element);
   }
 

@@ -107,7 +107,7 @@ interface Table {
 
 interface List extends Table {
   /** Requests a page: search, sort, order, offset and limit. With `anyOrder`, the user has not chosen the order. */
-  load(query: Json, background: boolean, anyOrder: boolean): Promise<Json>;
+  load(query: Json, background: boolean, anyOrder?: boolean): Promise<Json>;
   sort?: string;
   descending?: boolean;
   /** The member returns the rows in a fixed order, and the view has its own search. */
