@@ -3,7 +3,7 @@
 
 ## Measure
 ##   make bench-quick                throughput as ratios to openssl and the disk
-##   make bench-servers              nginx, 1,000 clients, 200 logins at once, and 1 to 16 signing processes
+##   make bench-servers              nginx, 1,000 clients, 200 logins at once, and 1 to 64 signing processes
 ##   make bench-peers | bench-plot   the same beside SoftHSM and etcd; with the chart
 ##   make bench-sks | bench-gateway | bench-ha | bench-stc | bench-module  one feature's figures
 ##   make bench-audit                the cost of the audit log

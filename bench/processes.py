@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-"""processes.py time|syscalls COUNT SECONDS DAEMON_PIDS CORE_PIDS COMMAND...: one measurement of bench/processes.sh.
+"""processes.py time|syscalls COUNT SECONDS DAEMON_PIDS CORE_PIDS AGENT_PID COMMAND...: one measurement of bench/processes.sh.
 
 Starts COUNT copies of COMMAND, a `ringkeep-bench-p11 ... together`, with the copy's number in place of {}. When all have
 a key, they sign for the same interval. `time` prints the figure line that bench/lib.sh reads, and a line with the context
@@ -113,11 +113,13 @@ def measure_syscalls():
 measure = {"time": measure_time, "syscalls": measure_syscalls}[sys.argv[1]]
 count, seconds = int(sys.argv[2]), int(sys.argv[3])
 servers = {party: pids.split(",") if pids else [] for party, pids in zip(("daemon", "core"), sys.argv[4:6])}
+if sys.argv[6]:
+    servers["agent"] = [sys.argv[6]]
 children, clients = [], []
 signal.signal(signal.SIGALRM, lambda *_: sys.exit(f"error: a process did not answer within {STEP_SECONDS} s"))
 try:
     for number in range(1, count + 1):
-        clients.append(start([argument.replace("{}", str(number)) for argument in sys.argv[6:]]))
+        clients.append(start([argument.replace("{}", str(number)) for argument in sys.argv[7:]]))
         answer(clients[-1])
     measure()
 finally:

@@ -175,7 +175,7 @@ struct file {
     struct config_key keys[LIMIT_CLUSTERS * KEYS_PER_CLUSTER + 4];
     size_t key_count;
     char role[LIMIT_NAME];
-    bool relogin;
+    bool relogin, agent;
 };
 
 static void add_key(struct file *f,
@@ -248,6 +248,7 @@ static enum err read_file(const char *path, struct file *f, char *error, size_t 
     }
     add_key(f, "client", "role", CONFIG_TEXT, f->role, sizeof(f->role), NULL);
     add_key(f, "client", "relogin", CONFIG_BOOL, &f->relogin, sizeof(f->relogin), NULL);
+    add_key(f, "client", "agent", CONFIG_BOOL, &f->agent, sizeof(f->agent), NULL);
     const enum err e = config_read(path, f->keys, f->key_count, error, error_size);
     if (e == ERR_OK && !os_config_is_trusted(path, error, error_size)) {
         return ERR_CONFIG;
@@ -345,6 +346,7 @@ static enum err find_section(struct file *f,
     TRY(take_role(f->role, &s->config, error, error_size));
     *out = s->config;
     out->relogin = f->relogin;
+    out->agent = f->agent;
     for (unsigned i = 0; i < LIMIT_CLUSTERS; i++) {
         if (is_configured(&f->cluster[i], i)) {
             out->clusters |= 1u << i;

@@ -26,6 +26,7 @@ struct client_config {
     unsigned role;     /* the role that users log in as, for all clusters; 0 if it is not set */
     bool discovery;    /* also use the addresses that the members advertise */
     bool relogin;      /* keep passwords, to log in again when a login ends; for all clusters */
+    bool agent;        /* the PKCS#11 module uses `ringkeep agent`; for all clusters */
     bool stc;          /* every login uses a Secure Trusted Channel */
 };
 

@@ -13,6 +13,7 @@
 #include <pthread.h>
 
 #include "base/crypt/gate.h"
+#include "client/link/agent.h"
 #include "client/link/virtual.h"
 
 static pthread_mutex_t open_mutex = PTHREAD_MUTEX_INITIALIZER;
@@ -52,6 +53,9 @@ static void close_inherited(struct ringkeep_client *c)
         conn->broken = true;
         conn->watched = 0;
         os_socket_close(&conn->fd);
+    }
+    for (struct client_keyring *k = c->keyrings; k != NULL; k = k->next) {
+        client_agent_forked(&k->login.agent);
     }
     os_poller_close(&c->mux.poller);
     client_batches_close_descriptors(c);

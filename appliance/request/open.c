@@ -82,6 +82,8 @@ enum err opening_end(struct request *r,
     reply->has_session = 1;
     note_shown(r, o);
     note_password(r, o, core);
+    reply->data = wire_data(core->section[CORE_OUT(OPEN, scope)]);
+    reply->has_data = reply->data.len > 0;
     if (core->section[CORE_OUT(OPEN, accept)].size > 0) {
         table->rows[table->count - 1].stc = true; /* the new session */
         reply->has_stc = 1;

@@ -14,6 +14,7 @@
 #include "client/base/owned_file.h"
 #include "cli/app/app.h"
 #include "client/config.h"
+#include "proto/agent.h"
 
 #define TEMPORARY ".ringkeep-" /* what base/file.h leaves if the process is killed */
 
@@ -53,7 +54,8 @@ static enum err check_entry(const void *arg, int directory, const char *name)
 {
     const struct listing *l = arg;
     (void)directory;
-    if (strncmp(name, TEMPORARY, strlen(TEMPORARY)) == 0 || strcmp(name, APP_ENVIRONMENT) == 0) {
+    if (strncmp(name, TEMPORARY, strlen(TEMPORARY)) == 0 || strcmp(name, APP_ENVIRONMENT) == 0 ||
+        strcmp(name, AGENT_SOCKET) == 0) {
         return ERR_OK;
     }
     for (const char *const *f = l->known; *f != NULL; f++) {

@@ -7,6 +7,7 @@
 #include "base/random.h"
 #include "client.pb-c.h"
 #include "client/base/text.h"
+#include "client/link/agent.h"
 #include "client/link/call.h"
 
 /* The calls that a source's `permit` makes must not wait for the login that it precedes. */
@@ -19,6 +20,7 @@ enum login_action client_relogin_event(struct ringkeep_client *c,
     struct client_relogin *r = &login->relogin;
     const enum login_action action = login_next(&r->machine, event, c->now_ms);
     if (action == DO_DROP_TICKET) {
+        client_agent_end(&login->agent);
         buf_drop(&login->ticket);
     } else if (action == DO_DROP_PASSWORD) {
         secret_drop(&r->password);

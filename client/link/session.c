@@ -8,6 +8,7 @@
 #include "base/clock.h"
 #include "base/random.h"
 #include "client.pb-c.h"
+#include "proto/agent.h"
 #include "proto/wire.h"
 #include "client/base/limits.h"
 #include "client/link/hedge.h"
@@ -214,6 +215,14 @@ void client_session_logout(struct ringkeep_client *c, const uint8_t keyring_id[I
 
 /* -- opening ------------------------------------------------------------------------ */
 
+static void note_scope(struct client_login *login, const Ringkeep__Reply *reply)
+{
+    if (login != NULL) {
+        buf_clear(&login->scope);
+        (void)!buf_append(&login->scope, wire_bytes(reply->data), AGENT_SCOPE);
+    }
+}
+
 /* Caches a newly opened session, or closes it if it is a duplicate or its login has ended. */
 static enum err take_session(struct ringkeep_client *c,
                              struct client_conn *conn,
@@ -225,6 +234,7 @@ static enum err take_session(struct ringkeep_client *c,
     if (reply->error != ERR_OK || !reply->has_session) {
         return ERR_OK;
     }
+    note_scope(login_of(c, &s), reply);
     s.number = reply->session;
     s.used = conn->request;
     const struct client_session current =

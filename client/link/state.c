@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "base/clock.h"
+#include "client/link/agent.h"
 #include "client/link/authorization.h"
 #include "client/link/reseal.h"
 
@@ -49,7 +50,9 @@ struct client_keyring *client_keyring_find(struct ringkeep_client *c,
 
 void client_login_forget(struct client_login *l)
 {
+    client_agent_end(&l->agent);
     buf_drop(&l->ticket);
+    buf_drop(&l->scope);
     secret_drop(&l->relogin.password);
     stc_known_drop(&l->known);
     client_authorizations_drop(l);

@@ -68,11 +68,13 @@ struct client_login {
     struct client_login_view { /* the keyring's state, as the login's reply gave it; or zero */
         uint64_t index, changed, record;
     } view;
+    struct buf scope; /* as the newest session reported it (proto/agent.h); may be empty */
     struct stc_known known;
     struct client_relogin relogin;
     struct client_held *held; /* key authorizations, the most recently used first */
     unsigned held_count;
     struct client_reseals *reseals; /* session keys after an SMK rollover, or NULL */
+    struct client_agent *agent;     /* the link to the host's agent, or NULL */
 };
 
 struct client_keyring {

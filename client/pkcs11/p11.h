@@ -129,6 +129,7 @@ struct p11_work {
     bool plain_cbc;           /* the key also allows CKM_AES_CBC */
     bool assigned;            /* the key has authorization data of its own */
     bool always_authenticate; /* CKA_ALWAYS_AUTHENTICATE */
+    bool recorded;            /* the key's signatures are recorded */
     bool authorized;          /* `authorization` is valid */
     uint8_t authorization[ID_SIZE];
     uint8_t keyring_id[ID_SIZE];

@@ -44,6 +44,8 @@ install-client: client
 	install -d $(DESTDIR)$(DOCS)/examples
 	sed 's|@PREFIX@|$(PREFIX)|; s|@LIBDIR@|$(LIBDIR)|; s|@MODULES@|$(P11_MODULES)|; s|@VERSION@|$(shell cat VERSION)|' deploy/package/ringkeep.pc.in >$(DESTDIR)$(LIBDIR)/pkgconfig/ringkeep.pc
 	sed 's|@MODULES@|$(P11_MODULES)|' deploy/package/ringkeep.module.in >$(DESTDIR)$(P11_CONFIGS)/ringkeep.module
+	install -d $(DESTDIR)$(UNITS)
+	sed 's|@BIN@|$(PREFIX)/bin|' deploy/package/ringkeep-agent@.service.in >$(DESTDIR)$(UNITS)/ringkeep-agent@.service
 	install -m 644 examples/*.c examples/*.h examples/cluster.conf examples/ringkeep-sync.* deploy/package/client.conf.example $(DESTDIR)$(DOCS)/examples
 	install -d $(DESTDIR)$(PREFIX)/share/man/man1 $(DESTDIR)$(PREFIX)/share/bash-completion/completions
 	$(LINKED)/ringkeep manual >$(DESTDIR)$(PREFIX)/share/man/man1/ringkeep.1

@@ -78,7 +78,7 @@ cli/approval cli/audit cli/client cli/partition cli/policy
 cli/ha cli/health cli/keyring
 cli/member
 cli/apply
-cli/app cli/module cli/setup
+cli/agent cli/app cli/module cli/setup
 cli/main
 gateway/quota
 gateway/common

@@ -9,6 +9,7 @@
 #include <string.h>
 #include <time.h>
 
+#include "client/agent.h"
 #include "client/base/limits.h"
 #include "client/pkcs11/object/narrowing.h"
 #include "client/pkcs11/operation/output_size.h"
@@ -17,6 +18,7 @@
 #include "proto/key/inline_key.h"
 #include "proto/key/mechanism.h"
 #include "proto/key/pkcs11_numbers.h"
+#include "proto/key/restriction.h"
 #include "proto/key/template.h"
 
 #define PAUSE_MS 100u
@@ -133,6 +135,7 @@ static CK_RV begin(struct p11_session *s,
         w->assigned = template_bool_or(buf_bytes(&o.attributes), CKA_RINGKEEP_ASSIGNED, false);
         w->always_authenticate =
             template_bool_or(buf_bytes(&o.attributes), CKA_ALWAYS_AUTHENTICATE, false);
+        w->recorded = (restriction_of(buf_bytes(&o.attributes)).flags & RESTRICTION_RECORDED) != 0;
         w->authorized = o.authorized;
         memcpy(w->keyring_id, s->slot->info.keyring_id, ID_SIZE);
         memcpy(w->authorization, o.authorization, ID_SIZE);
@@ -321,9 +324,10 @@ static int run_once(struct p11_session *s,
     if (w->sealed != NULL) {
         return ringkeep_finish(p11_client(), keyring, &use, w->sealed, out, size);
     }
-    return ringkeep_operate(p11_client(), keyring, use.operation, &use.key, use.mechanism,
-                            use.parameter, use.parameter_size, use.data, use.data_size,
-                            use.signature, use.signature_size, out, size);
+    if (w->parts || w->assigned || w->always_authenticate || w->recorded) {
+        return ringkeep_operate_with(p11_client(), keyring, &use, out, size);
+    }
+    return client_agent_operate(p11_client(), keyring, &use, out, size);
 }
 
 /* After several padding errors a core delays all of this login's decryptions, even valid ones

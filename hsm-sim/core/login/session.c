@@ -17,6 +17,7 @@
 #include "hsm-sim/core/state/ticket_keys.h"
 #include "hsm-sim/core/state/time.h"
 #include "hsm-sim/core/login/stc_channels.h"
+#include "proto/agent.h"
 #include "sks/continuation.h"
 #include "sks/rotation.h"
 
@@ -175,6 +176,36 @@ static enum err check_ticket(struct keymgr *k,
     return rotation_check(record, t->role, t->rotation);
 }
 
+/* Tickets with the same scope allow the same uses of stored keys, and only their expiry ends one
+ * without the others. The digest covers all else that a core checks. A ticket has no scope if it is
+ * about to expire, if a restart ends it, or if a channel or an approval belongs to its login. */
+static void put_scope(struct keymgr *k,
+                      const struct keymgr_handle *h,
+                      struct bytes sealed,
+                      struct keymgr_out *out)
+{
+    const struct ticket *t = &h->ticket;
+    struct blob_ticket_header header;
+    uint8_t numbers[2 + sizeof t->rotation + sizeof t->epoch];
+    struct byte_writer w = writer_of(numbers, sizeof numbers);
+    if (t->expires < keymgr_now_s(k) + AGENT_SCOPE_S || (t->flags & TICKET_STC) != 0 ||
+        !policy_on(h->policies, POLICY_AUTO_ACTIVATION) ||
+        approval_names_keyring(k, APPROVAL_KEY, t->keyring_id) ||
+        blob_ticket_parse(sealed, &header) != ERR_OK) {
+        return;
+    }
+    write_u8(&w, t->role);
+    write_u8(&w, t->flags);
+    write_u16(&w, t->rotation);
+    write_u64(&w, t->epoch);
+    const struct bytes parts[] = {
+        bytes_of_text("ringkeep/1/scope"), bytes_of(header.tk_id, ID_SIZE),
+        bytes_of(t->keyring_id, ID_SIZE),  bytes_of(t->client_spki, sizeof t->client_spki),
+        bytes_of(t->kk_id, ID_SIZE),       bytes_of(numbers, sizeof numbers)
+    };
+    digest_sha256(parts, sizeof parts / sizeof parts[0], keymgr_out_space(out, AGENT_SCOPE));
+}
+
 static enum err open_handle(struct keymgr *k,
                             const struct core_request *q,
                             struct record *record,
@@ -199,6 +230,7 @@ static enum err open_handle(struct keymgr *k,
     keymgr_out_put(out, &h->role, 1);
     keymgr_out_put(out, accept.data, accept.size);
     put_u16(keymgr_out_space(out, sizeof h->ticket.rotation), h->ticket.rotation);
+    put_scope(k, h, q->section[CORE_IN(OPEN, ticket)], out);
     return ERR_OK;
 }
 

@@ -294,7 +294,13 @@ dev=$!
 t "dev starts" wait_ok 60 "its variables" test -s dev.json
 kill "$dev" && wait "$dev"
 t "dev prints JSON" is "$(json 'd["ok"]' <dev.json)" True
-seen[setup]=yes seen[dev]=yes
+cp -r client agent && sed -i '/^\[client\]/a agent = yes' agent/ringkeep.conf
+"$BUILD/ringkeep" agent --config agent/ringkeep.conf --json >agent.json 2>agent.log </dev/null &
+agent=$!
+t "agent starts" wait_ok 20 "its socket" grep -q listens agent.log
+kill "$agent" && wait "$agent"
+t "agent prints JSON" is "$(json 'd["carried"]' <agent.json)" 0
+seen[setup]=yes seen[dev]=yes seen[agent]=yes
 
 not_run() { for name in "${!example[@]}"; do [ -n "${seen[$name]:-}" ] || echo "$name"; done; }
 t "each of the ${#example[@]} commands has a line in this script" prints_nothing not_run

@@ -15,7 +15,7 @@ is_there() {
     for f in bin/ringkeep libexec/ringkeep/ringkeepd libexec/ringkeep/ringkeep-run libexec/ringkeep/ringkeep-hsm \
         libexec/ringkeep/ringkeep-module share/ringkeep/sdk/Makefile share/ringkeep/sdk/ringkeep_fm.h lib/libringkeep.so.0 \
         libexec/ringkeep/ringkeep-tamper lib/systemd/system/ringkeep-tamper@.service \
-        bin/ringkeep-gateway lib/systemd/system/ringkeep-gateway.service \
+        bin/ringkeep-gateway lib/systemd/system/ringkeep-{gateway,agent@}.service \
         lib/libringkeep.so "$modules/libringkeep-pkcs11.so" include/ringkeep.h lib/pkgconfig/ringkeep.pc \
         share/bash-completion/completions/ringkeep share/zsh/vendor-completions/_ringkeep share/fish/vendor_completions.d/ringkeep.fish \
         share/p11-kit/modules/ringkeep.module share/doc/ringkeep/examples/{client.conf.example,cluster.conf,ringkeep-sync.{service,timer}}; do

@@ -1,0 +1,15 @@
+#!/usr/bin/env bash
+# SPDX-License-Identifier: Apache-2.0
+# `ringkeep agent` carries an application's calls.
+# shellcheck source=tests/lib/e2e.sh
+. "$(dirname "$0")/../../lib/e2e.sh"
+# shellcheck source=tests/lib/agent.sh
+. "$here/tests/lib/agent.sh"
+MEMBERS=1 t "a member is up" up
+t "an application is added" new_application web
+start_agent web
+t "the agent signs, verifies, encrypts and decrypts" agent_case web operations
+t "a logout ends the connection" agent_case web logout
+t "a forked child of another user has a connection of its own" agent_case web fork
+stop_agent
+e2e_finish
