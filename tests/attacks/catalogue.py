@@ -9,8 +9,8 @@ import sys
 
 TOP = pathlib.Path(__file__).resolve().parents[2]
 CLAIMED = [*range(1, 61), *range(63, 68), *range(70, 90), *range(100, 105), *range(110, 117), *range(120, 126),
-           *range(130, 134), *range(140, 150), *range(160, 168), *range(170, 177),
-           *range(180, 186)]
+           *range(130, 134), *range(140, 150), *range(160, 168), *range(170, 179),
+           *range(180, 186), *range(190, 196)]
 
 
 def rows_of_faces():
