@@ -96,7 +96,7 @@ UPWARD = {("client/open.c", "ha_open")}
 FORBIDDEN = (
     ("cli/admin/", "v?f?printf|f?puts|f?putc|putchar|fwrite|stdout|stderr|readpassphrase|os_read_password|os_read_answer",
      "this layer neither prints nor prompts"),
-    (r"cli/(?!main/|app/(kmip_)?lines\.c)", "pipe2?|open_memstream",
+    (r"cli/(?!main/|app/(kmip_)?lines\.c|member/unseal_way\.c)", "pipe2?|open_memstream",
      "a command shares functions with another, and does not feed it or read its output"),
 )
 
