@@ -181,6 +181,7 @@ static enum err check_index(const struct record_store *s, struct selection *x)
 
 struct ordinary {
     struct bytes ids;
+    bool index_only; /* only version 1 is in question */
     unsigned keyrings;
     bool has_names;  /* some keyring has a named key */
     bool as_created; /* in some keyring, all objects have their first label, and one is a key */
@@ -241,18 +242,28 @@ static enum err check_ordinary(void *arg, const struct keyring_visit *keyring)
     record_id_of_key(((const struct ringkeep_record *)(void *)any.rows.data)->name, id);
     TRY(find_records(s, id, x->ids, &records, &incomplete));
     REQUIRE(records.size == 0 && !incomplete, ERR_EXISTS);
-    return check_labels(s, x);
+    return x->index_only ? ERR_OK : check_labels(s, x);
+}
+
+static bool check_all(const struct record_store *s, struct ordinary *x)
+{
+    const struct client_text text = client_text_save();
+    const bool checked = x->ids.size <= IDS_AT_ONCE &&
+                         client_each_keyring(s->client, s->keyring_id, KEYRINGS_REACHABLE,
+                                             check_ordinary, x) == ERR_OK;
+    client_text_restore(&text);
+    return checked && x->keyrings > 0;
 }
 
 bool named_are_ordinary(const struct record_store *s, struct bytes ids)
 {
-    const struct client_text text = client_text_save();
     struct ordinary x = { .ids = ids };
-    const bool checked =
-        ids.size <= IDS_AT_ONCE && client_each_keyring(s->client, s->keyring_id, KEYRINGS_REACHABLE,
-                                                       check_ordinary, &x) == ERR_OK;
-    client_text_restore(&text);
-    return checked && x.keyrings > 0 && (!x.has_names || x.as_created);
+    return check_all(s, &x) && (!x.has_names || x.as_created);
+}
+
+bool named_none_begins_with(const struct record_store *s, const uint8_t id[ID_SIZE])
+{
+    return check_all(s, &(struct ordinary){ .ids = bytes_of(id, ID_SIZE), .index_only = true });
 }
 
 /* -- the checks -- */

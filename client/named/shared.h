@@ -25,5 +25,7 @@ enum err named_keep_unshared(const struct record_store *s,
 /* Whether the index shows that no named key has one of these keys or public keys as a version.
  * False leaves the question open. */
 bool named_are_ordinary(const struct record_store *s, struct bytes ids);
+/* The same for version 1 alone, whether or not this object exists. */
+bool named_none_begins_with(const struct record_store *s, const uint8_t id[ID_SIZE]);
 
 #endif

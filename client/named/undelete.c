@@ -8,6 +8,7 @@
 
 #include "client/base/text.h"
 #include "client/named/gather.h"
+#include "client/named/shared.h"
 #include "client/search.h"
 #include "proto/key/pkcs11_numbers.h"
 #include "proto/key/template.h"
@@ -453,7 +454,9 @@ static enum err check_named(struct undeletion *u)
     TRY(find_marker(u, k));
     if (u->revision == 0) {
         const struct name_search search = { u, &k };
-        TRY(named_each_record(&u->store, check_other_name, &search));
+        if (!named_none_begins_with(&u->store, id)) {
+            TRY(named_each_record(&u->store, check_other_name, &search));
+        }
         TRY(check_label(u, id));
     }
     const uint32_t first = MAX(k.oldest, k.min_available);

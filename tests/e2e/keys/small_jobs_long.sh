@@ -10,7 +10,7 @@ CONSOLE=1 MEMBERS=1 t "a member is up" up
 cd "$DIR" || exit 1
 t "a gateway is up" jobs_gateway
 
-flat="app_(add|show|remove)_(kmip|transit) rotate_if_due token_tidy key_destroy key_destroy_named secret_id_list cert_list console_labels"
+flat="app_(add|show|remove)_(kmip|transit) rotate_if_due token_tidy key_destroy key_destroy_named key_undelete secret_id_list cert_list console_labels"
 count_calls() { small_jobs calls 20 200 3 "^(${flat// /|}|transit_(read|rotate|config))$" >counts; }
 t "the jobs run among 20 and 200 keys" count_calls
 grows_by_at_most() { # CALLS JOB
