@@ -721,10 +721,11 @@ static enum err search(struct searching *x)
     if (x->of_callers && x->from->in == NULL && term_of(x, "member") == NULL) {
         s->options.all_members = true; /* a gateway tells any one of them */
     }
-    if (term_of(x, "last") != NULL) {
-        x->latest = calloc(term_of(x, "last")->count, sizeof *x->latest);
+    const struct term *last = term_of(x, "last");
+    if (last != NULL) {
+        x->latest = calloc(last->count, sizeof *x->latest);
         REQUIRE(x->latest != NULL, ERR_NOMEM);
-        x->last = term_of(x, "last")->count;
+        x->last = last->count;
     }
     TRY(resolve_member(x));
     TRY(resolve_names(x));
