@@ -115,7 +115,9 @@ Test(child, receives_its_directory_environment_and_output, .timeout = 20)
     int ends[2], status = 0;
     pid_t pid = 0;
     cr_assert_eq(pipe(ends), 0);
-    const struct child_options child = { argv, environment, "/", { -1, ends[1], -1 }, false, 0, 0 };
+    const struct child_options child = {
+        .argv = argv, .environment = environment, .directory = "/", .stdio = { -1, ends[1], -1 }
+    };
     cr_assert_eq(child_start(&child, &pid), 0);
     cr_assert(child_wait(pid, CHILD_NO_TIMEOUT, &status));
     cr_assert_eq(WEXITSTATUS(status), 3);
