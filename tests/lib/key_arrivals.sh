@@ -8,7 +8,7 @@
 
 # shellcheck disable=SC2034 # the scripts choose among these
 declare -A arrival=([clone]="key clone origin --to demo --target-pin-file $(pin demo) orders" [blob]="key insert demo blob"
-    [archive]="partition archive restore demo archives/enabled" [undeletion]="key undelete demo orders"
+    [archive]="partition archive restore demo archives/enabled --with-purged" [undeletion]="key undelete demo orders"
     [versions]="key undelete demo orders@")
 
 save_enabled() { mkdir archives && clone demo origin orders && as_user partition archive backup demo archives/enabled; }

@@ -15,7 +15,7 @@ mkdir archives
 t "an archive has it enabled" as_user partition archive backup demo archives/all
 from_blob() { key insert blob; }
 from_backup() { restore "$DIR/all.rkbackup" --key "${1:-orders}"; }
-from_archive() { as_user partition archive restore demo archives/all; }
+from_archive() { as_user partition archive restore demo archives/all --with-purged; }
 state_is() { refused_text 0 "^state +$2" as_user key show "$1" orders; }
 
 t "one version is disabled, and the key destroyed" eval 'state demo orders disabled --key-version 1 && key destroy orders'

@@ -17,7 +17,7 @@ saved() { # KEY: creates it, and copies it in every way
 }
 from_blob() { as_user key insert demo "$1.blob"; }
 from_backup() { restore "$DIR/$1.rkbackup" --key "$1"; }
-from_archive() { as_user partition archive restore demo "archives/$1"; }
+from_archive() { as_user partition archive restore demo "archives/$1" --with-purged; }
 from_clone() { clone origin demo "$1"; }
 rename() { key destroy "$1" && key undelete "$1" --label "$2"; }
 outgrow() { key rotate "$1" && seal demo "$1" latest && trim_key "$1" 4; } # leaves none of the saved versions

@@ -17,7 +17,7 @@ t "an archive has it enabled" as_user partition archive backup demo archives/ena
 undelete() { key undelete "$1"; }
 insert() { key insert enabled.blob; }
 from_backup() { restore "$DIR/enabled.rkbackup" --key orders; }
-from_archive() { as_user partition archive restore demo archives/enabled; }
+from_archive() { as_user partition archive restore demo archives/enabled --with-purged; }
 from_origin() { clone origin demo orders; }
 
 for way in undelete insert from_backup from_archive from_origin; do
