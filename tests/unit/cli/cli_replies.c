@@ -512,15 +512,21 @@ static void answer_undecided(const Ringkeep__AdminRequest *request, struct reply
               strcmp(request->command, "tamper show") == 0);
     add_field(r, "state", "sealed", 0);
     add_field(r, "duplicate", "unknown", 0);
+    add_field(r, "core", "02020202020202020202020202020202", 0);
     add_field(r, "current", "yes", 0); /* ends the wait for peers */
 }
 
 Test(replies, a_member_that_may_be_a_copy_gets_no_password_unattended)
 {
+    char line[160];
+    begin_errors();
     open_member(answer_undecided);
-    cr_expect_eq(run("cluster unseal --unattended"), 3, "systemd repeats the command");
+    (void)snprintf(line, sizeof line, "cluster unseal --unattended --co-pin-file %s/pin",
+                   errors_directory);
+    cr_expect_eq(run(line), 3, "systemd repeats the command");
     cr_expect_not_null(strstr(captured_err, "still checking whether"), "%s", captured_err);
     close_member();
+    end_errors();
 }
 
 #define SERVICE_PINS "/var/lib/ringkeep-authorize/cores"
