@@ -27,10 +27,10 @@ service_root() {
     shift
     (release_make "$release") || return 1
     local root=$RELEASE_ROOTS/$release needs
-    needs=$(for p in "$@"; do dpkg-deb -f "$p" Depends; done | tr ',' '\n' | sed 's/|.*//; s/(.*//; s/ //g' | grep -v '^ringkeep' | sort -u | tr '\n' ' ')${SERVICE_MORE:-}
+    needs=$(for p in "$@"; do dpkg-deb -f "$p" Depends; done | tr ',' '\n' | sed 's/([^)]*)//g; s/ //g' | grep -v '^ringkeep' | sort -u | tr '\n' ' ')${SERVICE_MORE:-}
     [ "$(cat "$root/service-root" 2>/dev/null)" = "$needs" ] && return 0
     # shellcheck disable=SC2086
-    in_release "$release" sh -c 'apt-get update -qq && DEBIAN_FRONTEND=noninteractive apt-get install -y -qq --no-install-recommends systemd systemd-sysv && apt-get install -y -qq --download-only --no-install-recommends "$@"' sh $needs >"$root.service.log" 2>&1 ||
+    in_release "$release" sh -c 'apt-get update -qq && DEBIAN_FRONTEND=noninteractive apt-get install -y -qq --no-install-recommends systemd systemd-sysv && apt-get satisfy -y -qq --download-only --no-install-recommends "$@"' sh $needs >"$root.service.log" 2>&1 ||
         { tail -n 3 "$root.service.log"; return 1; }
     echo "$needs" >"$root/service-root"
 }

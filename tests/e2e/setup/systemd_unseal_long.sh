@@ -12,9 +12,10 @@ each() { local m; for m in $all; do "$1" "$m" "${@:2}" || return; done; }
 as() { on "$1" ringkeep "${@:3}" "--$2-pin-file" "$keys/$2"; } # as MEMBER ROLE COMMAND...
 field() { on "$1" ringkeep --json status | json "d.get('$2', '')"; }
 field_is() { is "$(field "$1" "$2")" "$3"; }
-serves() { wait_ok 90 "$1" all_well "$1" || ! on "$1" journalctl -u ringkeep-authorize -n 20 --no-pager; }
+# `status --check` would fail after a few power failures, which look like a launcher that keeps crashing.
+serves() { wait_ok 90 "$1" field_is "$1" state authorized || ! on "$1" journalctl -u ringkeep-authorize -n 20 --no-pager; }
 install_on() { on "$1" sh -c "cd /packages/$2 && apt-get install --allow-downgrades ./ringkeep_*.deb ./ringkeep-client_*.deb" 2>&1; }
-upgrade() { prints_no Failed install_on "$@" && serves "$1"; }
+upgrade() { prints_no Failed install_on "$@" && wait_ok 90 "$1" all_well "$1"; }
 put() { on "$1" sh -c "umask 077 && mkdir -p $keys && cat >$keys/$2" <<<"$3"; }
 power_off() { on "$1" sh -c 'systemctl kill --signal=KILL ringkeep ringkeep-authorize; systemctl stop ringkeep ringkeep-authorize'; }
 power_on() { on "$1" systemctl start ringkeep; }
@@ -35,7 +36,7 @@ create() {
         token=$(as m1 po --json member invite | json 'd["token"]') && put "m$n" domain "$(on m1 cat $keys/domain)" &&
             on "m$n" ringkeep setup "m$n" "$token" --address "192.0.2.$n" --auto-unseal "${passwords[@]}" --domain-pin-file $keys/domain </dev/null || return
     done
-    each serves
+    wait_ok 90 "a healthy cluster" each all_well
 }
 t "setup creates a cluster with automatic unsealing" create
 [ "$e2e_failed" -eq 0 ] || e2e_finish
@@ -73,8 +74,11 @@ for pid in sys.argv[2:]:
             start, end = (int(address, 16) for address in line.split()[0].split("-"))
             if line.split()[1].startswith("rw") and end - start < 1 << 30:
                 memory.seek(start)
-                if sys.argv[1].encode() in memory.read(end - start):
-                    print(open(f"/proc/{pid}/cmdline").read().replace("\0", " "))
+                try:
+                    if sys.argv[1].encode() in memory.read(end - start):
+                        print(open(f"/proc/{pid}/cmdline").read().replace("\0", " "))
+                except OSError:
+                    assert line not in open(f"/proc/{pid}/maps").readlines(), f"cannot read {line}"
 END
 }
 is_clean() { is "$(on_disk "$1"; in_memory "$1" "an officer's password" 2>&1; on "$1" find /run/credentials /etc/ringkeep -name 'co*')" ""; }
@@ -104,11 +108,7 @@ way() { # way NAME N
 use_tang() { { way near 1 && way far 2; } | on "$1" sh -c 'cat >/etc/ringkeep/unseal.conf' && as "$1" co setup --auto-unseal; }
 t "Clevis and Tang are installed" each on apt-get install clevis tang
 t "two Tang servers start" eval 'tang m1 start && tang m2 start'
-on m1 sh -c 'openssl rand -hex 16 >secret && cat >/etc/ringkeep/unseal.conf' <<'END'
-[way home]
-encrypt = openssl enc -aes-256-cbc -pbkdf2 -pass file:/root/secret
-decrypt = openssl enc -aes-256-cbc -pbkdf2 -pass file:/root/secret -d
-END
+way home 1 | sed 's|^decrypt = |&test -e /root/secret \&\& |' | on m1 sh -c 'touch secret && cat >/etc/ringkeep/unseal.conf'
 t "setup refuses a way that the sandbox breaks" refused_text 1 "inside the sandbox" as m1 co setup --auto-unseal
 t "every member gets both servers as its ways" each use_tang
 t "the power fails, and both servers stay down" eval 'each power_off && tang m1 stop && tang m2 stop && each power_on'
