@@ -32,7 +32,7 @@ export SERVICE_PACKAGES RELEASED_PACKAGES=$released/build/deb RELEASE=$release W
     . "$repo/tests/lib/service.sh"
     why=$(service_unavailable_reason)
     [ -z "$why" ] || fail "no machines can be made here: $why"
-    SERVICE_MORE="ca-certificates rsyslog rsyslog-relp rsyslog-openssl snmp openssh-server openssh-client libnss-extrausers swtpm tpm2-tools libtss2-tcti-swtpm0 clevis tang" \
+    SERVICE_MORE="ca-certificates curl rsyslog rsyslog-relp rsyslog-openssl snmp openssh-server openssh-client libnss-extrausers swtpm tpm2-tools libtss2-tcti-swtpm0 clevis tang" \
         service_root "$release" {"$SERVICE_PACKAGES","$RELEASED_PACKAGES"}/*.deb
 )
 for name in systemd_service systemd_unseal_long production_long; do

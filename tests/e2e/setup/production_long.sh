@@ -41,7 +41,7 @@ prepare() { # prepare N: a new machine, as "Prepare the machines" leaves it
     disk=$(mktemp -d "$disks/XXXXXX") && mkdir -m 755 "$disk"/{key,backup} &&
         starts "$1" --bind="$DIR/media:/site" --bind="$disk/key:/mnt/key" --bind="$disk/backup:/mnt/backup" && on "m$1" sh -ec "
         hostname m$1
-        cd /packages/1 && $(block "apt-get install rsyslog-openssl") && apt-get install openssh-server ca-certificates
+        cd /packages/1 && $(block "apt-get install rsyslog-openssl") && apt-get install openssh-server ca-certificates curl
         mkdir -p /media/kit /media/shares /root/.ssh
         cp /site/id_ed25519 /root/.ssh && cp /site/id_ed25519.pub /root/.ssh/authorized_keys
         cat /site/logs.crt >>/etc/ssl/certs/ca-certificates.crt

@@ -84,6 +84,7 @@ desk() {
 }
 types() { # types MACHINE PREFIX: runs each line of that documented block
     local line
+    t "the manual has the block '$2'" test -n "$(page "$2")"
     while read -r line; do t "$1: ${line:0:60}" type_line "$1" "$line"; done < <(page "$2")
 }
 is_user() { on m1 id alice; }
@@ -103,6 +104,7 @@ fi
 exports=""
 on m1 sh -c 'echo "192.0.2.1 gateway.example.com" >>/etc/hosts'
 t "the gateway's package is installed" on m1 sh -c "cd /packages/1 && $(page "apt-get install ./ringkeep-gateway_")"
+t "curl is installed, as on an application's machine" on m1 apt-get install curl
 on m1 sh -c 'umask 077 && mkdir -p /media/safe && echo "the gateway password" >/media/safe/transit.pin'
 for block in "ringkeep-gateway setup" "ringkeep app add shop --transit" "curl -sS -H @shop/header"; do types m1 "$block"; done
 t "the gateway's setup gives no false warning" no_match 'cannot enter' "$DIR/typed"
