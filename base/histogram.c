@@ -59,7 +59,7 @@ enum err histogram_print(
             snprintf(text, sizeof text, "%s_bucket{%s,le=\"%s\"} %llu\n", name, labels, bound, all);
         TRY(put(out, text, size, limit));
     }
-    const int size = snprintf(text, sizeof text, "%s_sum{%s} %.9f\n%s_count{%s} %llu\n", name,
+    const int size = snprintf(text, sizeof text, "%s_sum{%s} %.15g\n%s_count{%s} %llu\n", name,
                               labels, (double)h->sum_ns / 1e9, name, labels, all);
     return put(out, text, size, limit);
 }
