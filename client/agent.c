@@ -12,7 +12,8 @@
 #include "client/link/agent.h"
 #include "client/route.h"
 
-#define SILENCE_MS (5u * AGENT_TICK_MS) /* an agent without a beat for this long counts as hung */
+#define SILENCE_MS                                                                                 \
+    (UINT64_C(5) * AGENT_TICK_MS) /* an agent without a beat for this long counts as hung */
 #define WAIT_MS (AGENT_CALL_MS + 2u * SILENCE_MS)
 #define DECLINED_MS 1000u /* the pause before a ticket is presented after a refusal */
 #define AGAIN_MS 50u      /* the least time between two presentations */

@@ -6,7 +6,7 @@
 #include "cli/setup/setup.h"
 #include "proto/version.h"
 
-#define SERVICE_MS ((UNSEAL_WAYS + 1) * WAY_RUN_MS) /* for its test of the ways */
+#define SERVICE_MS ((UNSEAL_WAYS + UINT64_C(1)) * WAY_RUN_MS) /* for its test of the ways */
 
 enum err setup_unseal_check(struct cli *s)
 {
