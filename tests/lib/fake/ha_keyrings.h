@@ -13,6 +13,7 @@
 #define client_login_status(...) fake_login_status(__VA_ARGS__)
 #define record_find fake_record_find
 #define record_read_value fake_read_value
+#define record_scan(...) fake_record_scan(__VA_ARGS__)
 #define ringkeep_masking_status(...) fake_masking_status(__VA_ARGS__)
 #define client_clone_planned fake_clone
 #define transaction_is_staging fake_is_staging
@@ -409,6 +410,22 @@ int fake_record_list(struct ringkeep_client *c,
         if (o->revision != 0 && o->space != NULL && strcmp(o->space, space) == 0 &&
             record_name_of(&view, CKA_APPLICATION, name) && !cb(arg, &r)) {
             break;
+        }
+    }
+    return ERR_OK;
+}
+
+enum err fake_record_scan(const struct record_store *s, const struct record_scan *scan)
+{
+    const struct fake_keyring *k = &keyrings[*s->keyring_id];
+    char name[RINGKEEP_NAME_MAX + 1];
+    TRY(k->outage);
+    for (const struct fake_object *o = k->object; o < k->object + k->count; o++) {
+        const struct ringkeep_object view = fake_view(o);
+        const struct ringkeep_record r = { scan->space, name, o->revision };
+        if (o->revision != 0 && o->space != NULL && strcmp(o->space, scan->space) == 0 &&
+            record_name_of(&view, CKA_APPLICATION, name)) {
+            TRY(scan->cb(scan->arg, &r, ERR_OK, buf_bytes(&o->value)));
         }
     }
     return ERR_OK;
