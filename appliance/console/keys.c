@@ -266,7 +266,7 @@ static void limit_reading(struct console_task *t, const char *keyring)
         p->search[0] == '\0' && store_view_open(t->c->a->store, &view) == ERR_OK &&
         query_keyring_by_label(view, keyring, id) == ERR_OK &&
         query_keyring(view, id, &row) == ERR_OK && row->object_count > SORTED_OBJECTS) {
-        console_put(t->in, "first", json_integer((json_int_t)(p->offset + p->limit + 1)));
+        console_put(t->in, "first", json_integer((json_int_t)p->offset + (json_int_t)p->limit + 1));
         p->sort[0] = '\0';
         p->descending = false;
     }

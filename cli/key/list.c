@@ -401,7 +401,7 @@ static enum err list_given(struct key_listing *l, struct ringkeep_client *c, con
     }
     REQUIRE(valid,
             cli_error(s, ERR_USAGE, "key list: --in takes a file with one object id on each line"));
-    enum err e = s->options.verbose ? read_uses(l, c, id, buf_bytes(&ids)) : ERR_OK;
+    enum err e = l->uses != NULL ? read_uses(l, c, id, buf_bytes(&ids)) : ERR_OK;
     l->rows = key_listing_begin(s).rows;
     for (size_t at = 0; at < ids.size && e == ERR_OK; at += ID_SIZE) {
         const struct ringkeep_filter filter = { .object_id = ids.data + at,
@@ -419,7 +419,7 @@ static enum err list_objects(struct key_listing *l,
                              size_t first)
 {
     struct counted x = { l, first > 0 ? first : SIZE_MAX };
-    if (l->s->options.verbose) {
+    if (l->uses != NULL) {
         TRY(read_uses(l, c, id, bytes_of(NULL, 0)));
     }
     l->rows = key_listing_begin(l->s).rows;
