@@ -81,10 +81,14 @@ void unsealing_put_advice(struct admin_request *r, const struct evidence *e)
 void checklist_put_next_sealed(struct admin_request *r)
 {
     struct unseal_report report;
-    const bool is_missing = !read_report(r->a, &report) && host_unseals(r->a);
-    if (is_missing || report.state == UNSEAL_FAILS) {
+    if (!read_report(r->a, &report) && host_unseals(r->a)) {
+        admin_step(
+            r, TODO("mend-auto-unseal", NULL, WORDS("systemctl", "restart", "ringkeep-authorize")),
+            "automatic unsealing leaves this member sealed: " NOT_RUNNING "; ");
+    } else if (report.state == UNSEAL_FAILS) {
         admin_step(r, TODO("mend-auto-unseal", NULL, NULL),
-                   "automatic unsealing leaves this member sealed: %s",
-                   is_missing ? NOT_RUNNING : report.problem);
+                   "unseal by hand before you change the setup; automatic unsealing leaves this "
+                   "member sealed: %s",
+                   report.problem);
     }
 }

@@ -109,7 +109,8 @@ static unsigned find_lapses(const struct appliance *a, struct admin_request *r)
         const bool lapsed = v.differs || v.imminent || (v.found && marks.passed);
         if (lapsed && !marks.accepted) {
             count += v.is_advice ? 0 : 1;
-            if (r != NULL) {
+            /* A sealed member refuses this check's fix, and has checklist_put_next_sealed. */
+            if (r != NULL && (id != CHECK_AUTO_UNSEAL || appliance_state(a) == CORE_AUTHORIZED)) {
                 put_step(r, &v);
             }
         }

@@ -120,6 +120,10 @@ t "the loss of systemd's key is noticed" mends "the way systemd fails" lose_secr
 t "the key is removed" admin m1 cluster remove-unseal-key
 store_by_hand co
 t "a stored password does not undo that" eval 'restart_sealed m1 && reports m1 "sealed: the core does not have the unseal key"'
+steps() { admin m1 --json status | json '" ".join(sorted(f["id"] for f in d["findings"] if f["id"] in ("unseal", "mend-auto-unseal", "auto-unseal")))'; }
+sleep 5 # for a round of the checklist
+t "status gives the reason once, and does not advise the setup" is "$(steps)" "mend-auto-unseal unseal"
+t "it advises restarting a stopped service" eval 'stop_service && reports m1 "does not run; run: systemctl restart ringkeep-authorize" && run_service'
 t "the CO unseals by hand" admin m1 cluster unseal --co-pin-file "$(pin co)"
 
 # -- three members, and a copy --
