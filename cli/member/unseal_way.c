@@ -22,6 +22,8 @@
 #define LETTERS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ"
 #define ERROR_NAME "Exception" /* ends the long names of a cloud's errors */
 #define PCRS 24u
+#define QUOTED(text) #text
+#define DIGITS_OF(constant) QUOTED(constant)
 
 /* -- the file -- */
 
@@ -37,7 +39,7 @@ static const char *add_way(struct ways *w, const char *section)
     char *own = w->way[w->count].name;
     for (size_t i = 0; name[i] != '\0'; i++) {
         if (i == WAY_NAME || !(isalnum((unsigned char)name[i]) || strchr("-_", name[i]) != NULL)) {
-            return "a way's name has up to 32 letters, digits, '-' and '_'";
+            return "a way's name has up to " DIGITS_OF(WAY_NAME) " letters, digits, '-' and '_'";
         }
         own[i] = (char)tolower((unsigned char)name[i]);
     }

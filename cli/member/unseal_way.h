@@ -9,7 +9,7 @@
 
 #define WAYS_FILE "/etc/ringkeep/unseal.conf"
 #define WAY_SYSTEMD "systemd" /* the default way, which needs no commands */
-#define WAY_NAME 32u
+#define WAY_NAME 32           /* without a suffix, because a message quotes it */
 #define WAY_COMMAND 1024u
 #define WAY_OUTPUT_MAX 16384u
 #define WAY_RUN_MS 30000u
