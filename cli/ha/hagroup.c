@@ -644,6 +644,20 @@ static void advise_synchronization(struct edit *x,
     }
 }
 
+/* In the group file, the label "a # b" looks like "a" with a comment. The keyring's slot tells. */
+static const char *label_of(struct edit *x, const struct ha_keyring *k, const char *id)
+{
+    struct ha_keyring real = { 0 };
+    size_t count = 0;
+    if (k->written[0] == '\0' || strcmp(k->written, k->label) == 0) {
+        return k->label;
+    }
+    x->client->groups->only = false;
+    const bool is_whole = ringkeep_slots(x->client, NULL, 0, &count) == 0 &&
+                          find_keyring(x, id, &real) == 1 && strcmp(real.label, k->written) == 0;
+    return is_whole ? k->written : k->label;
+}
+
 static enum err list_group(struct edit *x, const struct ringkeep_slot *slot, bool login)
 {
     struct cli *s = x->s;
@@ -666,12 +680,13 @@ static enum err list_group(struct edit *x, const struct ringkeep_slot *slot, boo
     for (const struct ringkeep_ha_member *m = state.member; m < state.member + state.count; m++) {
         char id[2 * ID_SIZE + 1];
         (void)hex_from(bytes_of(m->keyring_id, ID_SIZE), id);
+        const char *label = label_of(x, &d->member[m - state.member], id);
         s->problem = s->problem || (s->options.check && (m->error != 0 || m->behind));
         (void)json_array_append_new(
             x->rows, json_pack("{sssisssssisssbss}", "group", slot->label, "slot", (int)slot->slot,
-                               "recovery", recovery, "label", m->label, "cluster", (int)m->cluster,
+                               "recovery", recovery, "label", label, "cluster", (int)m->cluster,
                                "keyring", id, "standby", m->standby, "state", state_of(m, login)));
-        output_text(s, "  %s  %-7s  %s@%u: %s\n", id, m->standby ? "standby" : "active", m->label,
+        output_text(s, "  %s  %-7s  %s@%u: %s\n", id, m->standby ? "standby" : "active", label,
                     m->cluster, state_of(m, login));
     }
     advise_synchronization(x, d, &state);

@@ -43,6 +43,13 @@ t "a label that looks like a comment still names its member" client hagroup remo
 t "synchronizing has a dry run" refused_text 0 "then remove the tombstones" client hagroup synchronize g --prune --dry-run
 t "the group file is rewritten" client hagroup only off
 t "rewriting keeps that label" grep -q ' a # b$' $ha
+t "a keyring has such a label" admin m1 keyring create 'ca # b' --co-pin-file "$(pin co)" --password-pin-file utf8.pin
+t "it is assigned" admin m1 keyring assign 'ca # b' demo-client --po-pin-file "$(pin po)"
+demo_ids=$ids ids="${ids% *} $(admin m1 --json keyring list | json '[r["keyring"] for r in d["rows"] if r["label"] == "ca # b"][0]')"
+t "hagroup list shows its whole label" wait_ok 10 "the label" shown_as 'ca # b' 'ca # b'
+t "the real slots are hidden" client hagroup only on
+t "the list still has the whole label" refused_text 0 ' ca # b@0: ' client hagroup list
+ids=$demo_ids && group demo
 t "a private group file gives no warning" no_match 'every user' <(client hagroup list 2>&1)
 chmod 644 $ha
 t "hagroup warns about a world-readable file" refused_text 0 'every user can access the group secrets' client hagroup list
