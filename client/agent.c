@@ -26,7 +26,7 @@ _Static_assert(CLIENT_TICKET <= AGENT_TICKET_BYTES, "the agent takes any ticket"
 struct carried {
     struct agent_request request;
     struct client_agent *link;
-    bool wanted;
+    bool wanted, presented;
     uint64_t now_ms;
     struct agent_answer answer;
     uint8_t *copy; /* AGENT_MESSAGE bytes for the answer */
@@ -61,7 +61,7 @@ static bool take_answer(struct carried *x)
     return false;
 }
 
-/* With the lock. Nobody waits for the verdict on a ticket: a later call finds it. */
+/* With the lock. A later call finds the verdict on a ticket. */
 static void seek_lease(struct ringkeep_client *c, const struct client_keyring *k, struct carried *x)
 {
     struct client_agent *a = x->link;
@@ -77,6 +77,7 @@ static void seek_lease(struct ringkeep_client *c, const struct client_keyring *k
         a->lease = LEASE_ASKED;
         a->present_at_ms = c->now_ms + AGAIN_MS;
         ask(a, &r);
+        x->presented = !a->broken;
     }
 }
 
@@ -151,8 +152,14 @@ static void count_pulse(struct client_agent *a)
     atomic_store_explicit(&a->cell->pulse, ++a->pulse, memory_order_relaxed);
 }
 
+/* A process pauses once while its ticket is checked. Otherwise the direct calls of a crowd would
+ * hold up the very checks that end them. */
 static bool carry(struct carried *x)
 {
+    const uint32_t seen = atomic_load(&x->link->cell->answered);
+    if (x->presented && seen != x->link->asked) {
+        os_shared_wait(&x->link->cell->answered, seen, SILENCE_MS);
+    }
     if (!x->wanted) {
         return false;
     }
