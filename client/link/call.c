@@ -168,7 +168,9 @@ static enum err attempt(struct client_call *call)
 
 void client_call_probe_members(struct ringkeep_client *c)
 {
-    if (c->spare_wanted && c->resolves_ahead && c->hurried == 0) { /* a new map has come */
+    const bool resolves = c->map_is_new && c->resolves_ahead && c->hurried == 0;
+    c->map_is_new = false;
+    if (resolves) {
         client_pool_resolve_all(c);
     }
     unsigned member = client_pool_due(c);

@@ -27,6 +27,7 @@
 #define FADE_MS 1000u      /* half-life of an unused member's latency */
 #define MAX_DOUBLINGS 6u   /* maximum doublings of the failover timeout */
 #define HEDGE_TIMES 8u     /* hedge after this multiple of the mean latency */
+#define SPARE_CALLS 12u    /* a process that signs once ends sooner, and saves a handshake */
 
 /* -- the table ------------------------------------------------------------------ */
 
@@ -219,7 +220,7 @@ uint64_t client_pool_take_map(struct ringkeep_client *c,
     }
     c->rated_ms = 0;
     c->members[member].map_taken = map->epoch;
-    c->spare_wanted = true;
+    c->map_is_new = c->spare_wanted = true;
     return gone;
 }
 
@@ -362,11 +363,11 @@ unsigned client_pool_due(struct ringkeep_client *c)
 
 unsigned client_pool_spare(struct ringkeep_client *c)
 {
-    unsigned first = CLIENT_NO_MEMBER;
-    if (c->spare_wanted) {
-        first = choose(c, 0, false);
+    if (!c->spare_wanted || c->counters.calls < SPARE_CALLS) {
+        return CLIENT_NO_MEMBER;
     }
     c->spare_wanted = false;
+    const unsigned first = choose(c, 0, false);
     if (first == CLIENT_NO_MEMBER) {
         return first;
     }

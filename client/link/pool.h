@@ -44,7 +44,8 @@ uint64_t client_pool_silence_ms(struct ringkeep_client *c, unsigned member, unsi
 bool client_pool_has_other(struct ringkeep_client *c, uint64_t tried);
 /* A member that is down and due for a probe, or CLIENT_NO_MEMBER. */
 unsigned client_pool_due(struct ringkeep_client *c);
-/* Returns the second-best member once after each new map, and otherwise CLIENT_NO_MEMBER. */
+/* Returns the second-best member once after each new map, but not during a client's first calls.
+ * Otherwise returns CLIENT_NO_MEMBER. */
 unsigned client_pool_spare(struct ringkeep_client *c);
 
 /* Marks a member as down: unreachable, disconnected or silent. It is probed with exponential

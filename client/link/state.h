@@ -126,6 +126,7 @@ struct ringkeep_client {
     unsigned down_count;
     bool members_changed;          /* the saved member addresses are out of date */
     char affinity[LIMIT_NAME + 1]; /* the client's affinity group, or empty */
+    bool map_is_new;               /* its names have yet to be resolved */
     bool spare_wanted;             /* open a spare connection to a second member */
     struct client_budget budget;
     struct client_current current;
