@@ -34,7 +34,8 @@ with_peer() { # COUNT VARIABLE=VALUE MODULE; each process has a token of its own
 start_agent() { # sets `agent`, unless the build has none
     "$BUILD/ringkeep" help agent >/dev/null 2>&1 || { echo "skip p11_agent: this build has no agent"; return; }
     sed '/^\[client\]/a agent = yes' "$DIR/client/ringkeep.conf" >"$DIR/client/with-agent-ringkeep.conf"
-    "$BUILD/ringkeep" agent --config "$DIR/client/with-agent-ringkeep.conf" >"$DIR/agent.log" 2>&1 &
+    nice -n "$(sed -n 's/^Nice=//p' "$here/deploy/package/ringkeep-agent@.service.in")" "$BUILD/ringkeep" agent --config "$DIR/client/with-agent-ringkeep.conf" \
+        >"$DIR/agent.log" 2>&1 &
     agent=$!
     bench_pids+=("$agent")
     wait_for 10 "the agent" grep -q listens "$DIR/agent.log"
