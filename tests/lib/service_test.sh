@@ -11,6 +11,7 @@
 . "$repo/tests/lib/release_build.sh"
 release=${1:-$(debian_release)}
 "$repo/deploy/install.sh" build run test container service
+make -C "$repo" -s -j"$(nproc)" build/dev/ringkeep-bench-p11
 SERVICE_PACKAGES=$repo/build/deb
 if [ "$release" = "$(debian_release)" ]; then
     make -C "$repo" --no-print-directory deb

@@ -113,8 +113,24 @@ t "the gateway's service is active and enabled" on m1 sh -c 'systemctl is-active
 t "a repeated gateway setup needs no password" on m1 sh -c 'ringkeep-gateway setup </dev/null'
 t "root's commands leave the gateway no file that it cannot read" prints_nothing on m1 find /var/lib/ringkeep-gateway ! -user ringkeep-gateway
 
-# -- an upgrade -----------------------------------------------------------------------------
+# -- the agent's service --
 on m1 sh -c 'umask 077; printf "second password" >/root/pin'
+agent_log() { on m1 journalctl -u ringkeep-agent@web --no-pager | grep -E "$1"; }
+agent_starts() {
+    on m1 sh -c 'cp -r web /etc/ringkeep/web && chown -R www-data: /etc/ringkeep/web && cd /etc/ringkeep/web &&
+        sed -i "/^\[client\]/a agent = yes" ringkeep.conf && systemctl start ringkeep-agent@web' && wait_ok 20 "the agent" agent_log listens
+}
+crowd_signs() {
+    on m1 sh -c 'cat >load && chmod 700 load' <"$BUILD/ringkeep-bench-p11" &&
+        on m1 sh -c 'seq 12 | RINGKEEP_CONF=/etc/ringkeep/web/ringkeep.conf xargs -P 12 -I {} \
+            ./load "$(find /usr/lib -name libringkeep-pkcs11.so | head -n 1)" payments pin 1 6'
+}
+agent_ends() { on m1 sh -c 'systemctl stop ringkeep-agent@web && rm -r /etc/ringkeep/web' && wait_ok 20 "its count" agent_log 'calls carried: [1-9]'; }
+t "the agent's service starts" agent_starts
+t "twelve processes sign" crowd_signs
+t "the agent has carried calls inside its sandbox" agent_ends
+
+# -- an upgrade -----------------------------------------------------------------------------
 signs() { on m1 ringkeep --config web/ringkeep.conf sign payments first --mechanism ECDSA_SHA256 --in /etc/hostname --out /root/s --pin-file /root/pin; }
 leads() { on "$1" ringkeep status --verbose | grep -q '^role  *leader'; }
 find_leader() { for m in m1 m2 m3; do leads "$m" && echo "$m" && return; done; }
