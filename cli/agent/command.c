@@ -3,8 +3,10 @@
 #include "cli/agent/agent.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <grp.h>
 #include <jansson.h>
+#include <pwd.h>
 #include <signal.h>
 #include <stdlib.h>
 #include <sys/epoll.h>
@@ -19,14 +21,17 @@
 #include "base/minimum.h"
 #include "base/os/os.h"
 #include "base/syserr.h"
+#include "cli/apply/step.h"
 #include "cli/internal.h"
 
 #define OWN_DESCRIPTORS 512u /* for the connections to the members, and all else but peers */
+#define TURN_MS 5000u        /* the longest wait for another agent that is starting */
 
 struct place {
     char path[CLIENT_PATH]; /* of the configuration */
     struct client_config config;
     struct sockaddr_un socket;
+    char directory[CLIENT_PATH];
 };
 
 static enum err find_place(struct cli *s, struct place *out)
@@ -48,17 +53,24 @@ static enum err find_place(struct cli *s, struct place *out)
     }
     out->socket.sun_family = AF_UNIX;
     memcpy(out->socket.sun_path, socket, strlen(socket) + 1);
+    (void)snprintf(out->directory, sizeof out->directory, "%.*s.",
+                   (int)os_path_directory_size(socket), socket);
     return ERR_OK;
+}
+
+/* `chown USER` leaves a directory in root's group, which the application does not have. */
+static gid_t group_of(const struct stat *directory)
+{
+    const struct passwd *owner = directory->st_gid == 0 ? getpwuid(directory->st_uid) : NULL;
+    return owner != NULL ? owner->pw_gid : directory->st_gid;
 }
 
 /* The agent needs no more rights than the application. A process trusts only root, its own user
  * and the directory's owner, who could as well replace the configuration. */
-static enum err become_owner(struct cli *s, const char *socket)
+static enum err become_owner(struct cli *s, const struct place *at)
 {
-    char directory[CLIENT_PATH];
+    const char *directory = at->directory, *socket = at->socket.sun_path;
     struct stat st;
-    (void)snprintf(directory, sizeof directory, "%.*s.", (int)os_path_directory_size(socket),
-                   socket);
     REQUIRE(stat(directory, &st) == 0, syserr("read %s", directory));
     if (st.st_uid == geteuid()) {
         return ERR_OK;
@@ -67,23 +79,27 @@ static enum err become_owner(struct cli *s, const char *socket)
             cli_error(s, ERR_CONFIG,
                       "run the agent as root, or as the owner of the directory of %s", socket));
     const int dumpable = prctl(PR_GET_DUMPABLE);
-    REQUIRE(setgroups(0, NULL) == 0 && setgid(st.st_gid) == 0 && setuid(st.st_uid) == 0 &&
+    REQUIRE(setgroups(0, NULL) == 0 && setgid(group_of(&st)) == 0 && setuid(st.st_uid) == 0 &&
                 prctl(PR_SET_DUMPABLE, dumpable == 1) == 0,
             syserr("become the owner of %s", directory));
     return ERR_OK;
 }
 
+/* A socket that the directory's owner may not use is left from an earlier owner. */
 static enum err remove_stale(struct cli *s, const struct sockaddr_un *at)
 {
     struct stat st;
-    if (lstat(at->sun_path, &st) != 0 || !S_ISSOCK(st.st_mode)) {
-        return ERR_OK; /* bind reports any other file */
+    if (lstat(at->sun_path, &st) != 0) {
+        return ERR_OK;
     }
+    REQUIRE(S_ISSOCK(st.st_mode),
+            cli_error(s, ERR_EXISTS, "%s is not a socket; remove it", at->sun_path));
     FD_SCOPED fd = socket(AF_UNIX, SOCK_SEQPACKET | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
     if (connect(fd, (const struct sockaddr *)at, sizeof *at) == 0 || errno == EAGAIN) {
         return cli_error(s, ERR_EXISTS, "another agent listens at %s; stop it first", at->sun_path);
     }
-    REQUIRE(errno == ECONNREFUSED && unlink(at->sun_path) == 0, syserr("replace %s", at->sun_path));
+    REQUIRE((errno == ECONNREFUSED || errno == EACCES) && unlink(at->sun_path) == 0,
+            syserr("replace %s", at->sun_path));
     return ERR_OK;
 }
 
@@ -105,6 +121,18 @@ static enum err listen_at(struct agent *a, const struct place *at)
     return ERR_OK;
 }
 
+/* Agents that start together take turns, so that none removes the new socket of another. */
+static enum err claim_socket(struct cli *s, struct agent *a, const struct place *at)
+{
+    uint64_t since_ms = 0;
+    FD_SCOPED lock = open(at->directory, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    while (lock >= 0 && !os_file_try_lock(lock) && errno == EWOULDBLOCK &&
+           step_pause(&since_ms, TURN_MS)) {
+    }
+    TRY(remove_stale(s, &at->socket));
+    return listen_at(a, at);
+}
+
 static unsigned raise_peer_limit(void)
 {
     struct rlimit files = { 0, 0 };
@@ -119,10 +147,14 @@ static unsigned raise_peer_limit(void)
 static enum err open_descriptors(struct agent *a)
 {
     sigset_t ends;
+    struct sigaction hangup;
     (void)sigemptyset(&ends);
     (void)sigaddset(&ends, SIGTERM);
     (void)sigaddset(&ends, SIGINT);
-    (void)sigaddset(&ends, SIGHUP);
+    /* A blocked signal arrives even if it is ignored, as this one is under nohup. */
+    if (sigaction(SIGHUP, NULL, &hangup) != 0 || hangup.sa_handler != SIG_IGN) {
+        (void)sigaddset(&ends, SIGHUP);
+    }
     (void)sigprocmask(SIG_BLOCK, &ends, NULL);
     a->peer_limit = raise_peer_limit();
     a->signals = signalfd(-1, &ends, SFD_CLOEXEC | SFD_NONBLOCK);
@@ -145,13 +177,12 @@ static void close_descriptors(struct agent *a)
 static enum err serve(struct cli *s, struct agent *a, const struct place *at)
 {
     const char *why = "", *socket = at->socket.sun_path;
-    TRY(become_owner(s, socket));
-    TRY(remove_stale(s, &at->socket));
+    TRY(become_owner(s, at));
     TRY(open_descriptors(a));
     enum err e = agent_checker_start(&a->checker, at->path, &why);
     REQUIRE(e != ERR_CONFIG, cli_error(s, e, "%s", why));
     TRY(e);
-    e = listen_at(a, at);
+    e = claim_socket(s, a, at);
     if (e != ERR_OK) {
         agent_checker_stop(&a->checker);
         return e;

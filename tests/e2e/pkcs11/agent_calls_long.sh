@@ -23,6 +23,34 @@ as_nobody() {
         setpriv --reuid nobody timeout 20 ./ringkeep agent --config open/ringkeep.conf
 }
 t "the agent refuses another user" refused_text 2 "run the agent as root, or as the owner" as_nobody
+touch web/agent.sock
+t "the agent keeps a file that is not a socket" refused_text 6 "agent.sock is not a socket" agent web
+rm web/agent.sock
+
+# The directory is in root's group, as after `chown -R www-data`, and has a socket that root has left.
+cp -a web handed && chgrp -R root handed
+python3 -c 'import socket; socket.socket(socket.AF_UNIX, socket.SOCK_SEQPACKET).bind("handed/agent.sock")'
+trap '' HUP # as nohup does
+start_agent handed
+trap - HUP
+t "the agent leaves root's group" is "$(ps -o group= -p "$AGENT_PID")" www-data
+kill -HUP "$AGENT_PID"
+t "it outlives a hangup under nohup" refused_text 6 "another agent listens" agent handed
+stop_agent
+together() {
+    local pids=()
+    : >together.log
+    for _ in {1..6}; do
+        "$BUILD/ringkeep" agent --config web/ringkeep.conf >/dev/null 2>>together.log &
+        pids+=($!)
+    done
+    all_spoke() { [ "$(wc -l <together.log)" -ge 6 ]; }
+    wait_ok 20 "six messages" all_spoke >&2
+    kill -TERM "${pids[@]}" 2>/dev/null
+    wait "${pids[@]}"
+    is "$(grep -c 'the agent listens' together.log) $(grep -c 'another agent listens' together.log)" "1 5"
+}
+t "of six agents that start together, one listens and five name it" together
 
 start_agent web
 t "the agent runs as the directory's owner" is "$(ps -o user= -p "$AGENT_PID") $(stat -c '%U %a' web/agent.sock)" "www-data www-data 600"
