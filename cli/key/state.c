@@ -11,6 +11,7 @@
 #include "cli/key/unreached.h"
 #include "cli/table.h"
 #include "client/named/restrict.h"
+#include "client/named/versions.h"
 #include "proto/stored/key_limits.h"
 
 enum err key_restriction_parse(struct cli *s, struct key_restriction *out)
@@ -76,15 +77,19 @@ static enum err survey_key(const struct record_store *store,
         return ERR_OK;
     }
     const struct key_state settings = named_state((const struct named_key *)key);
+    NAMED_VERSIONS_SCOPED versions = { .store = *store };
+    named_versions_prepare(&versions, key, settings.oldest, key->latest_version);
     for (uint32_t n = settings.oldest; n <= key->latest_version; n++) {
+        BUF_SCOPED attributes = { 0 };
         json_t *row = json_array_get(rows, json_array_size(rows) - 1 - (key->latest_version - n));
         const struct ringkeep_named_version v = named_version((const struct named_key *)key, n);
-        const enum err e = record_read_state(store, v.key_id, &state);
+        const enum err e = named_versions_find(&versions, v.key_id, &attributes);
         if (e == ERR_NOTFOUND) {
             (void)json_object_set_new(row, "state", json_string("destroyed"));
             continue;
         }
         TRY(e);
+        state = restriction_of(buf_bytes(&attributes));
         (void)json_object_set_new(row, "state", json_string(restriction_use_name(state.flags)));
         const uint32_t shown = restriction_shown(state);
         out->any |= shown;

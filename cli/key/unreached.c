@@ -9,7 +9,9 @@
 #include "base/crypt/digest.h"
 #include "cli/key/config_advice.h"
 #include "cli/key/version.h"
+#include "client/link/virtual.h"
 #include "client/named/key.h"
+#include "client/search.h"
 #include "proto/key/pkcs11_numbers.h"
 #include "proto/key/restriction_options.h"
 #include "proto/key/template.h"
@@ -43,6 +45,21 @@ static bool is_set(struct bytes attributes, uint32_t type)
 {
     bool value = false;
     return template_get_bool(attributes, type, &value) == ERR_OK && value;
+}
+
+/* No index has the keys' values, so this reads the whole class. With many matches,
+ * ringkeep_find_matching would read the other classes too. */
+static enum err search_class(const struct record_store *s,
+                             struct bytes list,
+                             ringkeep_object_cb cb,
+                             void *arg)
+{
+    if (client_is_virtual(s->client, s->keyring_id)) {
+        return (enum err)ringkeep_find_matching(s->client, s->keyring_id, list.data, list.size, cb,
+                                                arg);
+    }
+    return client_search_pages(s->client, s->keyring_id,
+                               &(struct client_search){ .attributes = list }, cb, arg);
 }
 
 /* -- stored copies -- */
@@ -125,7 +142,7 @@ static bool on_candidate(void *arg, const struct ringkeep_object *o)
     return true;
 }
 
-/* One search covers all versions. For a single version, the member does the comparison. */
+/* One search covers all versions. For a single version, the search does the comparison. */
 static enum err add_original(struct report *r, const uint8_t id[ID_SIZE], struct bytes attributes)
 {
     struct original own;
@@ -153,10 +170,9 @@ static enum err find_copies(struct report *r)
     }
     qsort(r->originals.data, r->originals.size / sizeof(struct original), sizeof(struct original),
           by_mark_and_id);
-    const int error = ringkeep_find_matching(r->store->client, r->store->keyring_id, r->search.data,
-                                             r->search.size, on_candidate, r);
+    const enum err e = search_class(r->store, buf_bytes(&r->search), on_candidate, r);
     buf_clear(&r->originals);
-    return (enum err)error;
+    return e;
 }
 
 /* -- the key's own objects -- */
@@ -221,8 +237,7 @@ static enum err examine_many(struct report *r, struct buf *ids, uint64_t class)
     struct gathering g = { .r = r, .ids = buf_bytes(ids) };
     qsort(ids->data, ids->size / ID_SIZE, ID_SIZE, id_order);
     TRY(template_put_u64(&search, CKA_CLASS, class));
-    TRY((enum err)ringkeep_find_matching(r->store->client, r->store->keyring_id, search.data,
-                                         search.size, on_object, &g));
+    TRY(search_class(r->store, buf_bytes(&search), on_object, &g));
     return g.error;
 }
 

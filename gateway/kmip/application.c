@@ -11,8 +11,10 @@
 #include "base/crypt/x509_keyfile.h"
 #include "base/crypt/x509_sign.h"
 #include "base/shell_word.h"
+#include "client/named/scan.h"
 #include "gateway/api/app_request.h"
 #include "gateway/auth/auth.h"
+#include "gateway/auth/tidy.h"
 #include "gateway/kmip/admin.h"
 #include "gateway/kmip/registry.h"
 #include "proto/key/pkcs11_numbers.h"
@@ -214,25 +216,33 @@ static enum err describe(const struct application *a)
                                "issuer", text_of(a->document, "issuer"), "ca", authorities));
 }
 
+static enum err take_document(void *all,
+                              const struct ringkeep_record *r,
+                              enum err e,
+                              struct bytes value)
+{
+    json_t *document = NULL;
+    TRY(e);
+    TRY(store_parse(value, &document));
+    return set_value(all, r->name + strlen(KMIP_REGISTRY_PREFIX), document);
+}
+
 /* Sets *out to all documents, by the applications' names. */
 static enum err read_all(const struct application *a, json_t **out)
 {
+    RECORD_NAMES_SCOPED records = { .space = KMIP_APPLICATION_SPACE };
     json_auto_t *names = json_array();
     *out = json_object();
-    TRY(store_names_below(a->mount, KMIP_APPLICATION_SPACE, KMIP_REGISTRY_PREFIX,
-                          RINGKEEP_LINEARIZABLE, names));
+    TRY(store_names_below(a->mount, records.space, KMIP_REGISTRY_PREFIX, RINGKEEP_LINEARIZABLE,
+                          names));
     for (size_t i = 0; i < json_array_size(names); i++) {
-        json_t *document = NULL;
         char name[RECORD_NAME];
-        struct ringkeep_record r = { KMIP_APPLICATION_SPACE, name, 0 };
         (void)snprintf(name, sizeof name, KMIP_REGISTRY_PREFIX "%s", text_at(names, i));
-        const enum err e = store_read(a->mount, &r, 0, &document);
-        if (e != ERR_NOTFOUND) {
-            TRY(e);
-            TRY(set_value(*out, text_at(names, i), document));
-        }
+        REQUIRE(record_names_add(&records, name, 0), records.error);
     }
-    return ERR_OK;
+    const struct record_scan scan = { .space = records.space, .cb = take_document, .arg = *out };
+    return record_scan_names(&(struct record_store){ a->mount->client, a->mount->keyring_id },
+                             &scan, &records);
 }
 
 static enum err list(const struct application *a)

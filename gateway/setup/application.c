@@ -8,9 +8,10 @@
 #include "base/file.h"
 #include "base/shell_word.h"
 #include "client/transit/app_row.h"
+#include "client/named/scan.h"
 #include "client/named/transit_name.h"
 #include "gateway/api/app_request.h"
-#include "gateway/auth/auth.h"
+#include "gateway/auth/tidy.h"
 #include "gateway/setup/trust.h"
 #include "gateway/transit/transit.h"
 #include "proto/key/pkcs11_numbers.h"
@@ -397,17 +398,28 @@ static enum err add(struct application *a)
 
 /* -- the other commands -- */
 
+static enum err take_role(void *rows,
+                          const struct ringkeep_record *r,
+                          enum err e,
+                          struct bytes value)
+{
+    json_auto_t *role = NULL;
+    if (!named_is_transit_name(r->name)) {
+        return ERR_OK;
+    }
+    TRY(e);
+    TRY(store_parse(value, &role));
+    return transit_row_add(rows, r->name, role);
+}
+
+/* Only its sealed value shows that a role is an application's, so this reads them all. */
 static enum err list(struct application *a)
 {
-    json_auto_t *names = json_array();
-    TRY(store_names(a->store, document_space(DOCUMENT_APPROLE), names));
-    for (size_t i = 0; i < json_array_size(names); i++) {
-        json_auto_t *role = NULL;
-        const char *name = text_at(names, i);
-        TRY(find(a, document_space(DOCUMENT_APPROLE), name, &role));
-        TRY(transit_row_add(a->rows, name, role));
-    }
-    return ERR_OK;
+    const struct record_scan scan = { .space = document_space(DOCUMENT_APPROLE),
+                                      .flags = RINGKEEP_LINEARIZABLE,
+                                      .cb = take_role,
+                                      .arg = a->rows };
+    return record_scan(&(struct record_store){ a->store->client, a->store->keyring_id }, &scan);
 }
 
 static enum err show(struct application *a)

@@ -6,6 +6,7 @@
 #include "client/named/latest.h"
 #include "client/named/restrict.h"
 #include "client/named/stopped.h"
+#include "client/named/versions.h"
 #include "client/search.h"
 #include "client/uses.h"
 #include "gateway/transit/transit.h"
@@ -52,13 +53,11 @@ static enum err public_key_of(struct gateway_mount *m,
 }
 
 /* Leaves *out empty if the version was destroyed. */
-static enum err read_version(struct gateway_mount *m,
+static enum err read_version(const struct named_versions *versions,
                              const struct ringkeep_named_version *version,
                              struct buf *out)
 {
-    struct ringkeep_object o;
-    const enum err e = record_find(&(struct record_store){ m->client, m->keyring_id },
-                                   version->key_id, 0, out, &o);
+    const enum err e = named_versions_find(versions, version->key_id, out);
     REQUIRE(e == ERR_OK || e == ERR_NOTFOUND, e);
     return ERR_OK;
 }
@@ -68,7 +67,8 @@ enum err transit_public_key(struct gateway_mount *m,
                             struct keyfile_public *out)
 {
     BUF_SCOPED attributes = { 0 };
-    TRY(read_version(m, version, &attributes));
+    const struct named_versions single = { .store = { m->client, m->keyring_id } };
+    TRY(read_version(&single, version, &attributes));
     return public_key_of(m, version, buf_bytes(&attributes), out);
 }
 
@@ -235,6 +235,7 @@ static enum err write_chain(struct call *c,
 static enum err write_pair(struct call *c,
                            const struct ringkeep_named *key,
                            const struct version_chains *chains,
+                           const struct named_versions *versions,
                            const struct ringkeep_named_version *version)
 {
     PUBLIC_PARTS_SCOPED parts = { 0 };
@@ -244,7 +245,7 @@ static enum err write_pair(struct call *c,
     if (key->derived) {
         e = derived_public(c, key, version->version, &parts);
     } else {
-        TRY(read_version(c->mount, version, &attributes));
+        TRY(read_version(versions, version, &attributes));
         e = public_key_of(c->mount, version, buf_bytes(&attributes), &parts);
     }
     /* list the other versions if this one was destroyed, or is disabled and so cannot derive */
@@ -356,9 +357,11 @@ static enum err describe(struct call *c, const struct ringkeep_named *key)
     struct writer *w = &c->out;
     struct abilities can = { 0 };
     VERSION_CHAINS_SCOPED chains = { .store = { c->mount->client, c->mount->keyring_id } };
+    NAMED_VERSIONS_SCOPED versions = { .store = chains.store };
     TRY(find_abilities(c, key, &can));
     if (pair && !key->derived) {
         TRY(version_chains_prepare(&chains, key->latest_version - s->min_decryption_version + 1));
+        named_versions_prepare(&versions, key, s->min_decryption_version, can.newest);
     }
     const bool produces = can.newest == key->latest_version && (can.flags & RESTRICTION_USE) == 0;
     warn_of_limits(c, key, &can);
@@ -394,7 +397,7 @@ static enum err describe(struct call *c, const struct ringkeep_named *key)
             writer_number(w, version.created_s);
             continue;
         }
-        TRY(write_pair(c, key, &chains, &version));
+        TRY(write_pair(c, key, &chains, &versions, &version));
     }
     writer_text(w, "}}");
     call_end_data(c);
@@ -638,6 +641,7 @@ static enum err read_format(struct call *c, uint64_t type, enum public_format *o
 static enum err export_version(struct call *c,
                                const struct ringkeep_named *key,
                                const struct version_chains *chains,
+                               const struct named_versions *versions,
                                uint32_t number,
                                enum public_format format)
 {
@@ -646,7 +650,7 @@ static enum err export_version(struct call *c,
     struct ringkeep_named_version version;
     TRY((enum err)ringkeep_named_select(key, number, RINGKEEP_VERIFY, &version));
     writer_format(&c->out, "\"%u\":", number);
-    TRY(read_version(c->mount, &version, &attributes));
+    TRY(read_version(versions, &version, &attributes));
     if (c->route->variant == EXPORT_CHAIN) {
         return write_chain(c, key, chains, buf_bytes(&attributes));
     }
@@ -677,6 +681,7 @@ enum err transit_export_public(struct call *c)
     }
     const uint32_t first = wanted[0] != '\0' ? last : key->settings.min_decryption_version;
     VERSION_CHAINS_SCOPED chains = { .store = { c->mount->client, c->mount->keyring_id } };
+    NAMED_VERSIONS_SCOPED versions = { .store = chains.store };
     if (c->route->variant == EXPORT_PUBLIC_KEY) {
         TRY(read_format(c, key->key_type, &format));
     } else {
@@ -684,10 +689,11 @@ enum err transit_export_public(struct call *c)
         (void)!client_catch_up(c->mount->client, c->mount->keyring_id, LIMIT_GATEWAY_CHAIN_WAIT_MS);
         TRY(version_chains_prepare(&chains, last - first + 1));
     }
+    named_versions_prepare(&versions, key, first, last);
     call_begin_data(c);
     writer_format(&c->out, "{\"name\":\"%s\",\"type\":\"%s\",\"keys\":{", key->name, key->type);
     for (uint32_t n = first; n <= last; n++) {
-        TRY(export_version(c, key, &chains, n, format));
+        TRY(export_version(c, key, &chains, &versions, n, format));
         writer_text(&c->out, n < last ? "," : "}}");
     }
     call_end_data(c);

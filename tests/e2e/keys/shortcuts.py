@@ -100,6 +100,40 @@ def last():
     assert output.count(b"\n") == 1 and size < sum(path.stat().st_size for path in DIR.glob("m1/audit/*.log")) / 2, size
 
 
+def versions():
+    def export(which=""):
+        return json.loads(api("GET", f"transit/export/public-key/spread{which}"))["data"]["keys"]
+
+    def shown():
+        return json.loads(client("--json key show demo spread"))["versions"]
+
+    def read():
+        return {number: row["public_key"] for number, row in json.loads(api("GET", "transit/keys/spread"))["data"]["keys"].items()}
+    post("transit/keys/spread", type="ecdsa-p256")
+    for latest in range(2, 21):
+        for other in range(100 if latest == 11 else 0):  # the reading ahead gives up among these
+            post(f"transit/keys/between-{other}", type="ecdsa-p256")
+        post("transit/keys/spread/rotate")
+    alone = {str(number): export(f"/{number}")[str(number)] for number in range(1, 21)}
+    assert len(set(alone.values())) == 20 and export() == alone and read() == alone
+    for number in (3, 15):
+        client(f"key config demo spread --state disabled --key-version {number}")
+    post("transit/keys/spread/config", deletion_allowed=True)
+    for row in shown()[0], shown()[4]:
+        client(f"key destroy demo {row['object']} --confirm {row['object']}")
+    states = {row["version"]: row["state"] for row in shown() if row["state"] != "enabled"}
+    assert states == {1: "destroyed", 3: "disabled", 5: "destroyed", 15: "disabled"}, states
+    assert read() == alone | {"1": "", "5": ""}
+
+
+def applications():
+    app("add listed --transit --out listed")
+    rows = json.loads(app("list --transit --json"))["rows"]
+    names = [row["name"] for row in rows]
+    assert "listed" in names and names == sorted(names) and not any(name.startswith("role-") for name in names), names
+    assert json.loads(client("--json app list --transit --keyring demo"))["rows"] == rows
+
+
 def version():
     before = objects()
     post("transit/keys/key-2/rotate")
