@@ -357,19 +357,23 @@ static void on_admitted(void *arg, enum err e)
     }
 }
 
-/* Commands with a login wait for an SMK switch, except those that steer the rollover. A relayed one
- * has waited at its origin, which delays the switch meanwhile. */
+/* A relayed command has waited at its origin, which delays an SMK switch meanwhile. */
+static bool logs_in_here(const struct admin_request *r)
+{
+    return !needs_no_login(r->row) && !r->who->relayed;
+}
+
+/* Commands with a login wait for that switch. Those that steer it wait only for their own core. */
 static bool avoids_switch(const struct admin_request *r)
 {
     static const char steering[] = "smk rollover ";
-    return !needs_no_login(r->row) && !r->who->relayed &&
-           strncmp(r->row->command, steering, sizeof steering - 1) != 0;
+    return logs_in_here(r) && strncmp(r->row->command, steering, sizeof steering - 1) != 0;
 }
 
 static void admit(struct admin_request *r)
 {
     char text[LIMIT_ERROR_TEXT] = "";
-    if (floor_delays(r)) {
+    if (floor_delays(r) || (logs_in_here(r) && rollover_awaits_own_core(r->a))) {
         admin_later(r, ADMIT_POLL_MS, admit);
         return;
     }

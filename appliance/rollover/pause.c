@@ -53,6 +53,16 @@ bool rollover_pauses_commands(const struct appliance *a)
     return a->rollover != NULL && rollover_now(a->rollover) < a->rollover->pause_until_ms;
 }
 
+bool rollover_awaits_own_core(const struct appliance *a)
+{
+    STORE_VIEW_SCOPED *view = NULL;
+    if (!rollover_pauses_commands(a) || store_view_open(a->store, &view) != ERR_OK) {
+        return false;
+    }
+    (void)rollover_serves(a, view, 0); /* notes a switch that no round has seen yet */
+    return memcmp(a->rollover->current, core_port_status(a->port)->smk_id, ID_SIZE) != 0;
+}
+
 void rollover_command_begins(const struct appliance *a)
 {
     if (a->rollover != NULL) {

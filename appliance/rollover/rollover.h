@@ -26,6 +26,8 @@ void rollover_login(const struct appliance *a,
 /* True while the switch to the next SMK is near, for at most LIMIT_SWITCH_PAUSE_MS. An
  * administrative command then waits. The switch in turn waits for the commands that have begun. */
 bool rollover_pauses_commands(const struct appliance *a);
+/* The end of that pause, in which the cluster has switched and this member's core has not. */
+bool rollover_awaits_own_core(const struct appliance *a);
 void rollover_command_begins(const struct appliance *a);
 void rollover_command_ends(const struct appliance *a);
 /* Saves which SMKs the unsealed core holds, or that the core was erased, if that has changed. */
