@@ -8,6 +8,8 @@
 #include "base/limits.h"
 
 #define UNSEAL_FIX "ringkeep setup --auto-unseal"
+/* The only value of the status field `unseal_key_blocked` that passes by itself. */
+#define UNSEAL_AWAITS_PEERS "the unseal key waits until this member has heard from the others"
 #define UNSEAL_WAYS 3u
 #define UNSEAL_REPORT_VALID_MS 300000u
 #define UNSEAL_REPORT_ID 32u

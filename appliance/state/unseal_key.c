@@ -7,6 +7,7 @@
 #include "appliance/state/tamper.h"
 #include "appliance/task/core_port.h"
 #include "cluster/majority.h"
+#include "host/auto_unseal.h"
 #include "proto/state.h"
 
 static enum err refuse(enum err e, const char *text, const char **why)
@@ -44,10 +45,7 @@ enum err unseal_key_verdict(const struct appliance *a, const char **why)
                    "cluster unseal",
                    why));
     REQUIRE(informed && !may_be_copy && tamper.mark_s == 0,
-            refuse(ERR_BUSY,
-                   "the unseal key waits until this member has heard from the others: try again "
-                   "in a few seconds",
-                   why));
+            refuse(ERR_BUSY, UNSEAL_AWAITS_PEERS, why));
     REQUIRE(listed && (is_current || !cluster_is_disowned(a->cluster)),
             refuse(ERR_IDENTITY,
                    "an unseal key does not unseal a member that was removed or deleted: see "

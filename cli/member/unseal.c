@@ -21,6 +21,7 @@
 #define RETRY_MAX_MS 30000u /* the pause after a failure doubles from POLL_MS up to this */
 #define RETEST_MS 600000u
 #define REPORT_MS (UNSEAL_REPORT_VALID_MS / 10)
+#define PEERS_WAIT_MS 60000u /* of --unattended, for a member that has just started */
 #define LOG_SIZE 4096u
 
 /* Work that is repeated, sooner after a failure. */
@@ -32,6 +33,9 @@ struct chore {
 
 struct unsealer {
     struct cli *s;
+    FILE *log;
+    char state[LIMIT_NAME];
+    bool awaits_peers;
     char directory[CLI_PATH];
     bool pinned;
     bool is_unsealed, has_unsealed; /* at the start of this poll, and by it */
@@ -171,6 +175,8 @@ static enum err tend_key(struct unsealer *u, const struct round *r)
     struct cli *s = u->s;
     const bool is_due = strstr(admin_socket_text(&r->status, "unseal_key_due"), u->key_id) != NULL;
     const enum err obstacle = u->is_unsealed ? ERR_OK : check_sealed(s, r);
+    u->awaits_peers =
+        strcmp(admin_socket_text(&r->status, "unseal_key_blocked"), UNSEAL_AWAITS_PEERS) == 0;
     u->report.state = r->has_password ? UNSEAL_HAS_PASSWORD : UNSEAL_WORKS;
     advance_trials(u, r,
                    u->is_unsealed ? is_due && now_ms() >= u->next_proof_ms : obstacle == ERR_OK);
@@ -333,21 +339,33 @@ static void write_report(struct unsealer *u, const struct round *r, enum err e)
     }
 }
 
+/* Bypasses the poll's other messages, so that a change in those does not repeat the state. */
+static void log_state(struct unsealer *u, const char *text)
+{
+    char state[sizeof u->state] = "";
+    FILE *messages = u->s->err;
+    (void)snprintf(state, sizeof state, "%s", text);
+    output_clean(state);
+    if (state[0] != '\0' && strcmp(state, u->state) != 0) {
+        u->s->err = u->log;
+        cli_remark(u->s, "member state: %s", state);
+        u->s->err = messages;
+    }
+    memcpy(u->state, state, sizeof state);
+}
+
 static enum err poll_member(struct unsealer *u)
 {
     __attribute__((cleanup(round_drop))) struct round r = { .has_ways = false };
     const struct cli_ask ask = { .command = command_admin("status") };
     enum state_member state = STATE_MEMBER_SILENT;
-    char line[LIMIT_NAME];
     enum err e = admin_command_send(u->s, &ask, &r.status);
+    log_state(u, e == ERR_OK ? admin_socket_text(&r.status, "state") : "");
     if (e == ERR_OK) {
-        (void)snprintf(line, sizeof line, "%s", admin_socket_text(&r.status, "state"));
-        output_clean(line);
-        cli_remark(u->s, "member state: %s", line);
-        state = state_member_of(line);
+        state = state_member_of(u->state);
     }
     u->is_unsealed = state == STATE_MEMBER_AUTHORIZED;
-    u->has_unsealed = false;
+    u->has_unsealed = u->awaits_peers = false;
     if (state != STATE_MEMBER_SEALED) {
         u->password.sealed_ms = 0;
     }
@@ -413,15 +431,15 @@ static void await_poll(struct unsealer *u)
 static enum err poll_quietly(struct unsealer *u, char previous[LOG_SIZE])
 {
     char text[LOG_SIZE] = "";
-    FILE *log = u->s->err, *messages = fmemopen(text, sizeof text - 1, "w");
+    FILE *messages = fmemopen(text, sizeof text - 1, "w");
     REQUIRE(messages != NULL, ERR_NOMEM);
     cli_forget_error();
     u->s->err = messages;
     const enum err e = poll_member(u);
-    u->s->err = log;
+    u->s->err = u->log;
     (void)fclose(messages);
     if (strcmp(text, previous) != 0) {
-        (void)fputs(text, log);
+        (void)fputs(text, u->log);
         memcpy(previous, text, LOG_SIZE);
     }
     return e;
@@ -432,7 +450,8 @@ static enum err keep_unsealed(struct cli *s)
     struct unsealer *u = &unsealer;
     struct admin_link link = cli_link(s);
     char previous[LOG_SIZE] = "", pins[PATH_MAX];
-    *u = (struct unsealer){ .s = s };
+    *u = (struct unsealer){ .s = s, .log = s->err };
+    const uint64_t patient_until_ms = now_ms() + PEERS_WAIT_MS;
     TRY(cli_report(s, admin_cores_file(&link, pins), &link.failure));
     (void)snprintf(u->directory, sizeof u->directory, "%s", dirname(pins));
     (void)signal(SIGTERM, on_stop); /* a container's first process has no default actions */
@@ -443,7 +462,8 @@ static enum err keep_unsealed(struct cli *s)
             forget_trials(u);
             return output_ok(s);
         }
-        if (s->options.unattended && e != ERR_OK && !is_trying(u)) {
+        const bool waits = is_trying(u) || (u->awaits_peers && now_ms() < patient_until_ms);
+        if (s->options.unattended && e != ERR_OK && !waits) {
             return e == ERR_PIN_WAIT ? ERR_BUSY : e; /* that exit code asks for another try */
         }
         await_poll(u);

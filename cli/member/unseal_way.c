@@ -19,7 +19,8 @@
 #include "host/tpm.h"
 
 #define DIGITS "0123456789"
-#define LETTERS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ"
+#define CAPITALS "ABCDEFGHIJKLMNOPQRSTUVWXYZ"
+#define LETTERS "abcdefghijklmnopqrstuvwxyz" CAPITALS
 #define ERROR_NAME "Exception" /* ends the long names of a cloud's errors */
 #define PCRS 24u
 #define QUOTED(text) #text
@@ -182,11 +183,13 @@ static void collect(struct way_run *r)
     bytes_wipe(said, sizeof said);
 }
 
-static void mask(char *line, const char *alphabet, size_t least)
+/* Only words that contain one of the characters `telling` count. */
+static void mask(char *line, const char *alphabet, const char *telling, size_t least)
 {
     while (*line != '\0') {
         const size_t size = strspn(line, alphabet), tail = strlen(ERROR_NAME);
-        if (size >= least && memcmp(line + size - tail, ERROR_NAME, tail) != 0) {
+        if (size >= least && strcspn(line, telling) < size &&
+            memcmp(line + size - tail, ERROR_NAME, tail) != 0) {
             memset(line, '*', size);
         }
         line += size > 0 ? size : 1;
@@ -196,9 +199,9 @@ static void mask(char *line, const char *alphabet, size_t least)
 /* The line goes into the log and into `status`, and a traced script prints what it handles. */
 static void mask_secrets(char *line)
 {
-    mask(line, DIGITS LETTERS "+/", 43);     /* a key in base64 */
-    mask(line, DIGITS "abcdefABCDEF :", 47); /* a line of a hexadecimal dump */
-    mask(line, DIGITS LETTERS, 16);          /* a key or a token */
+    mask(line, DIGITS LETTERS "+/", CAPITALS, 43);           /* a key in base64, and not a path */
+    mask(line, DIGITS "abcdefABCDEF :", DIGITS LETTERS, 47); /* a line of a hexadecimal dump */
+    mask(line, DIGITS LETTERS, DIGITS LETTERS, 16);          /* a key or a token */
 }
 
 /* Also ends the command's own children. Returns its wait status. */

@@ -69,7 +69,7 @@ t "its use is logged" reports "unsealed the member with its unseal key, by the w
 stop_unsealer
 each stop_member && each start_member
 once() { "$BUILD/ringkeep" --socket "$DIR/m3/ctl/admin.sock" --pins "$DIR/unsealer.pins" cluster unseal --unattended; }
-t "--unattended unseals with the key, and exits" eval 'wait_ok 30 "an unseal" once && member_is m3 authorized'
+t "--unattended unseals with the key, and exits" eval 'becomes m3 sealed && once && member_is m3 authorized'
 t "the others follow" wait_ok 60 "all members" all_authorized
 
 store co

@@ -55,6 +55,7 @@ t "a traced key is masked" pair 'key: [*]{64}' "cat >&2 && false" cat
 t "a dumped key is masked" pair 'key: [*]{96}' "sed 's/../&:/g' >&2 && false" cat
 t "a key in base64 is masked" pair 'key: [*]{43}=' "echo 9x/Qk+Zr0bT4/mW7Lp+Ya2Hs8Vd/Ne5Gc1Uf+Jo6RiA= >&2 && false" cat
 t "a cloud's reason is not, and outlasts a blank line" pair 'key: .AccessDeniedException' "(echo '(AccessDeniedException)' && echo ' ') >&2 && false" cat
+t "a long path is not masked" pair 'key: providers/implementations/ciphers/ciphercommon_' "echo providers/implementations/ciphers/ciphercommon_block.c >&2 && false" cat
 t "the shell gets the whole command" pair 'key: a ; b #c$' "'echo' 'a ; b #c' >&2; 'false'" cat
 t "quotes around a whole command are removed" pair 'key: whole$' '"echo whole >&2 && false"' cat
 t "a way that fails only in the service" pair "inside the sandbox of ringkeep-authorize.service, the way x cannot decrypt" \
