@@ -3,23 +3,7 @@
  * the gateway's keyring. The console uses this, because a member lacks the gateway's files. */
 #include "cli/app/app.h"
 #include "client/transit/app_row.h"
-#include "client/named/scan.h"
-#include "client/named/transit_name.h"
 #include "client/include/ringkeep.h"
-#include "proto/stored/kind.h"
-
-static enum err take_role(void *rows,
-                          const struct ringkeep_record *r,
-                          enum err e,
-                          struct bytes value)
-{
-    if (!named_is_transit_name(r->name)) {
-        return ERR_OK;
-    }
-    TRY(e);
-    json_auto_t *role = json_loadb((const char *)value.data, value.size, 0, NULL);
-    return transit_row_add(rows, r->name, role);
-}
 
 enum err app_transit_list(struct cli *s, json_t **reply)
 {
@@ -30,9 +14,6 @@ enum err app_transit_list(struct cli *s, json_t **reply)
     TRY(client_use_open(s, &c));
     TRY(client_use_keyring(s, c, s->options.keyring, id));
     TRY(client_use_login(s, c, id));
-    const struct record_scan scan = { .space = stored_row(STORED_APPROLE)->space,
-                                      .flags = RINGKEEP_LINEARIZABLE,
-                                      .cb = take_role,
-                                      .arg = json_object_get(*reply, "rows") };
-    return cli_checked(s, record_scan(&(struct record_store){ c, id }, &scan));
+    json_t *rows = json_object_get(*reply, "rows");
+    return cli_checked(s, transit_rows_read(&(struct record_store){ c, id }, rows));
 }

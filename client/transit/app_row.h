@@ -5,10 +5,10 @@
 
 #include <jansson.h>
 
-#include "base/err.h"
+#include "client/named/record.h"
 
-/* Adds the row of an AppRole role to `rows`, which stay sorted by name. Skips a role that is NULL,
- * or was not made by `app add`. */
-enum err transit_row_add(json_t *rows, const char *name, const json_t *role) MUST_USE;
+/* Adds a row for each AppRole role that `app add` has made to `rows`, which stay sorted by name.
+ * Only its sealed value shows that a role is an application's, so this reads them all. */
+enum err transit_rows_read(const struct record_store *s, json_t *rows) MUST_USE;
 
 #endif

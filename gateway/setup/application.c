@@ -398,28 +398,10 @@ static enum err add(struct application *a)
 
 /* -- the other commands -- */
 
-static enum err take_role(void *rows,
-                          const struct ringkeep_record *r,
-                          enum err e,
-                          struct bytes value)
-{
-    json_auto_t *role = NULL;
-    if (!named_is_transit_name(r->name)) {
-        return ERR_OK;
-    }
-    TRY(e);
-    TRY(store_parse(value, &role));
-    return transit_row_add(rows, r->name, role);
-}
-
-/* Only its sealed value shows that a role is an application's, so this reads them all. */
 static enum err list(struct application *a)
 {
-    const struct record_scan scan = { .space = document_space(DOCUMENT_APPROLE),
-                                      .flags = RINGKEEP_LINEARIZABLE,
-                                      .cb = take_role,
-                                      .arg = a->rows };
-    return record_scan(&(struct record_store){ a->store->client, a->store->keyring_id }, &scan);
+    return transit_rows_read(&(struct record_store){ a->store->client, a->store->keyring_id },
+                             a->rows);
 }
 
 static enum err show(struct application *a)
