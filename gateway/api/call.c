@@ -357,7 +357,7 @@ static void report_caller(struct call *c)
         event.kind = c->changed ? STATEMENT_CHANGED : STATEMENT_MAY_HAVE_CHANGED;
         caller_report(&who, &event, &c->receipt);
     }
-    const bool fails = !c->enveloped && (c->status == 400 || c->status == 403);
+    const bool fails = !c->enveloped && (c->status == 400 || c->status == 403 || c->status == 429);
     if (c->key_refused || (fails && !c->key_missing && names_key(c))) {
         event.kind = STATEMENT_REFUSED;
         event.status = fails ? c->status : 400;

@@ -201,7 +201,7 @@ static enum err apply(
     static const char *const expected[] = { "a string",
                                             "true or false",
                                             "an integer",
-                                            "seconds or a duration such as 1h",
+                                            "whole seconds, or a duration of them such as 1h",
                                             "a list of strings",
                                             "an object",
                                             "one of ",

@@ -34,7 +34,7 @@ class Caller:
         tls = ssl.create_default_context(cafile=f"{gateway}/ca.crt")
         self.connection = http.client.HTTPSConnection(host, int(os.environ["TRANSIT_PORT"]), timeout=60, context=tls)
 
-    def __call__(self, path, status=(200, 204), method="PUT", **body):
+    def __call__(self, path, /, status=(200, 204), method="PUT", **body):
         self.connection.request(method, "/v1/" + path, json.dumps(body), {"X-Vault-Token": self.token})
         response = self.connection.getresponse()
         text = response.read()
@@ -109,6 +109,11 @@ def transit():
     check("it has one once it exists", story("tenant-99")[1:], [(REFUSED, name, "encrypt", 403)])
     billing("transit/encrypt/tenant-18", status=[400], batch_input=[DATA, {"plaintext": "!"}])
     check("a batch that creates its key and partly fails has all three", [s[0] for s in story("tenant-18")], [CHANGED, REFUSED, USED])
+    root("transit/keys/limited")
+    root("sys/quotas/rate-limit/limited", path="transit/encrypt/limited", rate=1, interval="1h")
+    for status in 200, 429, 429:
+        root("transit/encrypt/limited", status=[status], **DATA)
+    check("a quota's first refusal is stated", story("limited")[2:], [(REFUSED, "root", "encrypt", 429)])
     check("the last use names the caller", last_caller("tenant-17"), f"token-seventeen ({tenant.accessor[:8]})")
 
     forged = 'x","what":"key destroyed"}\n\x1b[2J' + "é" * 70
