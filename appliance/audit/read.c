@@ -181,6 +181,10 @@ static void read_chunk(struct admin_request *r)
 /* Returns one chunk of a log. To continue, pass the `file` and `offset` of the previous reply. */
 void admin_audit_read(struct admin_request *r)
 {
+    if (admin_argument(r, "object") != NULL) {
+        admin_audit_purged(r);
+        return;
+    }
     struct cluster_member *m = admin_state(r, sizeof *m, NULL);
     if (m == NULL) {
         return;

@@ -7,5 +7,7 @@
 
 /* Tail call: asks the member to publish its head, then calls next whether it did or not. */
 void admin_audit_refresh(struct admin_request *r, const struct cluster_member *m, admin_cb next);
+/* `audit read` with the argument `object`: see purged.c. */
+void admin_audit_purged(struct admin_request *r);
 
 #endif

@@ -170,10 +170,10 @@ bool restore_is_destroyed(const struct restore *x, const uint8_t object_id[ID_SI
            (x->kind != RESTORE_MIGRATION && find(x, OF_OBJECT, all) != NULL);
 }
 
-bool restore_omits_purged(const struct restore *x, const struct blob_header *h, uint64_t order)
+bool restore_is_purged(const struct restore *x, const struct blob_header *h, uint64_t order)
 {
     const struct tombstone *t = find(x, OF_PURGE, purged_id_of(h));
-    return !x->with_purged && t != NULL && order < t->handle;
+    return t != NULL && order < t->handle;
 }
 
 bool restore_has_tombstone(const void *restore, const uint8_t object_id[ID_SIZE])
@@ -228,7 +228,7 @@ enum restore_omission restore_omission_of(const struct restore *x,
     if (revoked != NULL && handle <= revoked->handle) { /* a higher handle was created later */
         return OMIT_REVOKED;
     }
-    if (restore_omits_purged(x, h, handle)) {
+    if (!x->with_purged && restore_is_purged(x, h, handle)) {
         return OMIT_PURGED;
     }
     /* In a migration, a higher handle means that the other cluster created the object again. */

@@ -45,6 +45,7 @@ enum err restore_plan_add(const struct restore_plan *p,
     TRY(add_object(side, (struct plan_object){
                              .size = o->blob.size,
                              .purged = o->purged,
+                             .unpurged = o->unpurged,
                              .names = restore_select_object(p->names, item, o->attributes) }));
     if (o->value.size > 0) {
         TRY(buf_append(&item->value, o->value, LIMIT_BLOB));
@@ -279,6 +280,9 @@ static void report_purged(const struct restore_plan *p,
             restore_report_add((o->names & p->purged) != 0 ? problems : notes,
                                "left out '%.255s', which was purged (see --with-purged)",
                                item->name);
+        } else if (o->unpurged && o->step != NULL && !copy_step_is_refused(o->step) &&
+                   (item == item->head || !head->unpurged || head->step == NULL)) {
+            restore_report_add(notes, "'%.255s' was purged, and is back", item->name);
         }
     }
 }

@@ -15,6 +15,7 @@ struct plan_object {
     uint32_t failed; /* attempts at its authorization data */
     bool awaited;    /* the current pass over the file loads the blob */
     bool purged;     /* by command, so it is left out */
+    bool unpurged;   /* likewise, but the restore asks for such objects */
     uint64_t names;  /* a bit for each --key name that selects this object */
     const struct copy_step *step; /* its STORE or RENAME, or NULL */
 };
@@ -38,7 +39,7 @@ void restore_plan_drop(struct restore_plan *p);
 struct plan_inspected {
     const uint8_t *id;
     uint64_t handle;
-    bool purged;
+    bool purged, unpurged;
     struct bytes blob, attributes, value, tag;
 };
 enum err restore_plan_add(const struct restore_plan *p,

@@ -47,7 +47,7 @@ enum err restore_load_row(struct restore *x, const struct Ringkeep__RestoredRow 
     x->reseal.handle = object->handle;
     x->reseal.failed = object->failed;
     x->reseal.purged = blob_parse(wire_bytes(object->blob), &h) == ERR_OK &&
-                       restore_omits_purged(x, &h, deleted_order_of(object));
+                       restore_is_purged(x, &h, deleted_order_of(object));
     return restore_take_blob(x, wire_bytes(object->blob));
 }
 
@@ -131,9 +131,11 @@ static void on_inspected(void *arg, enum err e, const struct core_reply *reply)
     } else {
         side = &x->plan.live;
     }
+    const bool purged = x->reseal.purged && side == &x->plan.backup;
     struct plan_inspected o = { .id = x->reseal.id,
                                 .handle = x->reseal.handle,
-                                .purged = x->reseal.purged && side == &x->plan.backup,
+                                .purged = purged && !x->with_purged,
+                                .unpurged = purged && x->with_purged,
                                 .blob = buf_bytes(&x->reseal.blob) };
     if (e == ERR_OK) {
         o.attributes = reply->section[CORE_OUT(RESTORE_INSPECT, attributes)];

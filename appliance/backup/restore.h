@@ -70,7 +70,7 @@ struct restore_reseal {
     struct buf blob;
     uint64_t handle; /* handle of the live object that is read or replaced, or 0 */
     uint32_t failed;
-    bool purged; /* the backup's object must be left out */
+    bool purged; /* the backup's object was purged by command */
     uint64_t restored;
     uint64_t revoked; /* KMIP states of a copy that got a revocation */
     struct buf state; /* the current one of those, or a marker */
@@ -124,7 +124,7 @@ struct restore {
     /* State for writing the file's rows. */
     struct backup_rows *rows;
     struct batch *batch;
-    uint64_t last_index, staged, omitted[OMIT_KINDS];
+    uint64_t last_index, staged, omitted[OMIT_KINDS], unpurged;
     struct restore_report omitted_ids;
     bool omitted_public; /* a destroyed public object, such as a certificate, was left out */
     bool file_ended;
@@ -233,8 +233,8 @@ enum err restore_destroyed_load(struct restore *x) MUST_USE;
 /* Cancels a tombstone that the file also has, because the file's objects are newer than it. */
 void restore_destroyed_cancel(struct restore *x, struct bytes key);
 bool restore_is_destroyed(const struct restore *x, const uint8_t object_id[ID_SIZE]);
-/* Whether an object of the file was purged by command, unless the restore asks for those. */
-bool restore_omits_purged(const struct restore *x, const struct blob_header *h, uint64_t order);
+/* Whether an object of the file was purged by command. */
+bool restore_is_purged(const struct restore *x, const struct blob_header *h, uint64_t order);
 enum restore_omission restore_omission_of(const struct restore *x,
                                           const struct blob_header *h,
                                           uint64_t handle);

@@ -52,6 +52,7 @@ static bool keeps_object(struct restore *x, const struct backup_row *row)
     enum restore_omission why = OMIT_NOTHING;
     if (blob_parse(wire_bytes(object->blob), &h) == ERR_OK) {
         why = restore_omission_of(x, &h, deleted_order_of(object));
+        x->unpurged += why == OMIT_NOTHING && restore_is_purged(x, &h, deleted_order_of(object));
     }
     if (x->omitted[why]++ < IDS_SHOWN &&
         (why == OMIT_DESTROYED || why == OMIT_UNCERTAIN || why == OMIT_KMIP ||
@@ -355,8 +356,10 @@ static void on_certificate(void *arg, enum err e)
     periodic_run(x->b->a->periodic);
     restore_end(x, ERR_OK,
                 "restored: this member is now the cluster's only member; add the others with "
-                "ringkeep member invite; " BACKUP_CHANGES_UNDONE "; " REPORT_GUARDS_OF_FILE
-                "; " REPORT_LATER_VERSIONS "; " BACKUP_REVOCATIONS_UNKNOWN);
+                "ringkeep member invite; its new core has no unseal key, so it stays sealed after "
+                "a restart until you run ringkeep setup --auto-unseal; " BACKUP_CHANGES_UNDONE
+                "; " REPORT_GUARDS_OF_FILE "; " REPORT_LATER_VERSIONS
+                "; " BACKUP_REVOCATIONS_UNKNOWN);
 }
 
 static void on_core_refreshed(void *arg)
@@ -588,6 +591,10 @@ static void report_omissions(const struct restore *x, struct restore_report *r)
         restore_report_add(r, "purged objects were not restored%s: %llu",
                            imported ? "" : " (see --with-purged)",
                            (unsigned long long)x->omitted[OMIT_PURGED]);
+    }
+    if (x->unpurged > 0) {
+        restore_report_add(r, "purged objects that are back: %llu",
+                           (unsigned long long)x->unpurged);
     }
     if (!imported && x->keyring->deleted_count > 0) {
         restore_report_add(r,

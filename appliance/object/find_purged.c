@@ -7,7 +7,7 @@
 #include <peer.pb-c.h>
 
 #include "appliance/limits.h"
-#include "keyring/store/query.h"
+#include "keyring/store/purged.h"
 #include "keyring/store/tombstones.h"
 #include "proto/frame.h"
 #include "proto/wire.h"
@@ -22,6 +22,8 @@ struct survey {
     Ringkeep__PurgeReport report;
     Ringkeep__BackupHolder *holders[LIMIT_MEMBERS];
     struct asked member[LIMIT_MEMBERS];
+    struct purged_copies copies;
+    char *copies_in[PURGED_COPIES_NAMED];
     unsigned waiting;
 };
 
@@ -91,6 +93,18 @@ static enum err load(const struct request *r, Ringkeep__PurgedRow **out, bool *r
     return e == ERR_NOTFOUND ? ERR_OK : e;
 }
 
+static enum err report_copies(const struct request *r, struct survey *s)
+{
+    const uint8_t *id = ((const Ringkeep__Find *)r->message)->purged_id.data;
+    TRY(purged_find_copies(r->view, r->session.keyring_id, id, &s->copies));
+    for (unsigned i = 0; i < s->copies.count; i++) {
+        s->copies_in[i] = s->copies.label[i];
+    }
+    s->report.copies_in = s->copies_in;
+    s->report.n_copies_in = s->copies.count;
+    return ERR_OK;
+}
+
 void find_purged(struct request *r)
 {
     ROW_SCOPED Ringkeep__PurgedRow *row = NULL;
@@ -107,10 +121,10 @@ void find_purged(struct request *r)
         return;
     }
     const unsigned count = cluster_members(r->a->cluster, members, LIMIT_MEMBERS);
-    if (!request_require(r, count > 0 ? ERR_OK : ERR_BUSY)) {
+    ringkeep__purge_report__init(&s->report);
+    if (!request_require(r, count > 0 ? report_copies(r, s) : ERR_BUSY)) {
         return;
     }
-    ringkeep__purge_report__init(&s->report);
     span.created_s = row->created_s;
     span.purged_s = s->report.purged_s = row->purged_s;
     span.index = row->index;

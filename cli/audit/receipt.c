@@ -4,10 +4,14 @@
 
 #include <string.h>
 
+#include "admin.pb-c.h"
 #include "cli/audit/evidence.h"
 #include "cli/audit/names.h"
 #include "cli/audit/uses.h"
 #include "cli/format.h"
+#include "cli/ask.h"
+#include "client/named/record.h"
+#include "proto/status.h"
 
 struct search {
     const char *key;
@@ -26,12 +30,42 @@ static enum err on_record(void *arg, json_t *record)
     return ERR_OK;
 }
 
+/* A receipt would mislead while the cluster has the key. */
+static enum err require_erased(struct cli *s,
+                               const char *key,
+                               const json_t *record,
+                               uint64_t number)
+{
+    REPLY_SCOPED r = { 0 };
+    struct cli_ask ask = { .command = command_admin("audit read") };
+    char hex[2 * ID_SIZE + 1];
+    uint8_t id[ID_SIZE];
+    record_id_of_key(key, id);
+    ask_text(&ask, "keyring", format_field(record, "keyring"));
+    ask_text(&ask, "object",
+             format_is(record, "object", key) ? key : hex_from(bytes_of(id, ID_SIZE), hex));
+    TRY(admin_command_send(s, &ask, &r));
+    REQUIRE(admin_socket_number(&r, "purge_undone") == 0,
+            cli_error(s, ERR_CONFLICT,
+                      "the key was brought back after its purge (record %llu of member %s): "
+                      "destroy and purge it again",
+                      (unsigned long long)number, format_field(record, "member")));
+    REQUIRE(r.reply->n_rows == 0,
+            cli_error(s, ERR_CONFLICT,
+                      "the key was purged (record %llu of member %s), but the keyring %s has a "
+                      "copy of it: destroy and purge it there",
+                      (unsigned long long)number, format_field(record, "member"),
+                      status_row_text(r.reply->rows[0], "label")));
+    return ERR_OK;
+}
+
 enum err audit_receipt_find(struct cli *s, const char *key, struct audit_receipt *out)
 {
     AUDIT_SOURCE_SCOPED from = { .s = s, .in = s->options.in };
     json_auto_t *purges = json_array(), *gaps = json_array();
     struct search x = { key, { .field = "keyring", .name = s->options.keyring }, purges };
     const char *latest = "";
+    const json_t *found = NULL;
     if (s->options.keyring == NULL || (from.in != NULL && strcmp(from.in, "-") == 0)) {
         return cli_error(s, ERR_USAGE, "purged=KEY needs --keyring, and cannot read a pipe");
     }
@@ -43,6 +77,7 @@ enum err audit_receipt_find(struct cli *s, const char *key, struct audit_receipt
         if ((audit_name_matches(&x.keyring, r) || format_is(r, "keyring", x.keyring.name)) &&
             strcmp(format_field(r, "time"), latest) >= 0) {
             latest = format_field(r, "time");
+            found = r;
             out->number = (uint64_t)json_integer_value(json_object_get(r, "n"));
             (void)snprintf(out->member, sizeof out->member, "%s", format_field(r, "member"));
         }
@@ -55,10 +90,16 @@ enum err audit_receipt_find(struct cli *s, const char *key, struct audit_receipt
                              format_field(gap, "member"));
         }
     }
-    if (latest[0] == '\0') {
+    if (found == NULL && x.keyring.ids == 0) {
+        return cli_error(s, ERR_NOTFOUND,
+                         "neither the cluster nor its logs know the keyring '%s': see 'ringkeep "
+                         "keyring list'",
+                         x.keyring.name);
+    }
+    if (found == NULL) {
         return cli_error(s, ERR_NOTFOUND,
                          "the logs show no purge of this key: give an ordinary key by its object "
                          "id, and check the logs with 'ringkeep audit verify'");
     }
-    return ERR_OK;
+    return from.in != NULL ? ERR_OK : require_erased(s, key, found, out->number);
 }

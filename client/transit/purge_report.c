@@ -14,7 +14,7 @@
 
 struct tally {
     const uint8_t *id;
-    json_t *members, *not_purged_in;
+    json_t *members, *not_purged_in, *copies_in;
     uint64_t purged_s, until_s, backups;
     bool unknown, kept, later_key;
 };
@@ -63,6 +63,9 @@ static enum err take_report(struct tally *t, const char *keyring, const Ringkeep
     }
     t->later_key = t->later_key || p->later_key;
     t->purged_s = MAX(t->purged_s, p->purged_s);
+    for (size_t i = 0; i < p->n_copies_in; i++) {
+        REQUIRE(json_array_append_new(t->copies_in, json_string(p->copies_in[i])) == 0, ERR_NOMEM);
+    }
     for (size_t i = 0; i < p->n_holders; i++) {
         TRY(add_holder(t, keyring, p->holders[i]));
     }
@@ -86,6 +89,11 @@ static enum err ask(void *arg, const struct keyring_visit *k)
 static json_t *summarize(const struct tally *t, const json_t *until)
 {
     const unsigned long long count = t->backups;
+    if (json_array_size(t->copies_in) > 0) {
+        return json_sprintf("the key is not erased: the keyring %s has a copy of it, which new "
+                            "backups also hold; destroy and purge it there",
+                            json_string_value(json_array_get(t->copies_in, 0)));
+    }
     if (t->later_key) {
         return json_sprintf("backups that may still hold the key: at least %llu; a later key of "
                             "this name was not purged, and its backups are not counted",
@@ -114,15 +122,19 @@ enum err purge_report_read(const struct record_store *s, const uint8_t id[ID_SIZ
 {
     json_auto_t *members = json_array();
     json_auto_t *not_purged_in = json_array();
-    struct tally t = { .id = id, .members = members, .not_purged_in = not_purged_in };
+    json_auto_t *copies_in = json_array();
+    struct tally t = {
+        .id = id, .members = members, .not_purged_in = not_purged_in, .copies_in = copies_in
+    };
     TRY(client_each_keyring(s->client, s->keyring_id, KEYRINGS_PROBED, ask, &t));
     REQUIRE(t.purged_s != 0, ERR_NOTFOUND);
-    t.unknown = t.unknown || t.later_key || json_array_size(not_purged_in) > 0;
+    t.unknown = t.unknown || t.later_key || json_array_size(not_purged_in) > 0 ||
+                json_array_size(copies_in) > 0;
     json_auto_t *until = time_or_null(t.unknown || t.kept ? 0 : t.until_s);
-    *out = json_pack("{sosbsOsbsOsOso}", "purged", time_or_null(t.purged_s), "in_backups",
+    *out = json_pack("{sosbsOsbsOsOsOso}", "purged", time_or_null(t.purged_s), "in_backups",
                      t.unknown || t.backups > 0, "retained_until", until, "later_key", t.later_key,
-                     "not_purged_in", not_purged_in, "members", members, "summary",
-                     summarize(&t, until));
+                     "not_purged_in", not_purged_in, "copies_in", copies_in, "members", members,
+                     "summary", summarize(&t, until));
     REQUIRE(*out != NULL, ERR_NOMEM);
     return ERR_OK;
 }

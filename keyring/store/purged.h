@@ -8,12 +8,31 @@
 #ifndef RINGKEEP_KEYRING_STORE_PURGED_H
 #define RINGKEEP_KEYRING_STORE_PURGED_H
 
+#include "keyring/store/query.h"
 #include "sks/blob.h"
+
+#define PURGED_COPIES_NAMED 16u
 
 /* The id under which a purge of this stored object is remembered. */
 static inline const uint8_t *purged_id_of(const struct blob_header *h)
 {
     return bytes_all_zero(bytes_of(h->bind, ID_SIZE)) ? h->object_id : h->bind;
 }
+
+/* The other keyrings, even deleted ones, that can still use or undelete the object that this
+ * keyring has purged. It costs a few look-ups for each keyring of the cluster. */
+struct purged_copies {
+    char label[PURGED_COPIES_NAMED][LIMIT_LABEL + 1];
+    unsigned count;
+};
+enum err purged_find_copies(const struct store_view *v,
+                            const uint8_t keyring_id[ID_SIZE],
+                            const uint8_t id[ID_SIZE],
+                            struct purged_copies *out) MUST_USE;
+/* For an object that is known to have been purged: whether it has returned to its keyring since. */
+enum err purged_is_back(const struct store_view *v,
+                        const uint8_t keyring_id[ID_SIZE],
+                        const uint8_t id[ID_SIZE],
+                        bool *out) MUST_USE;
 
 #endif

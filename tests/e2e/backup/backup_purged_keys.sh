@@ -42,6 +42,7 @@ t "it verifies" eval 'admin m1 --json audit heads >heads.json && admin m1 audit 
     admin m1 audit verify --in vouched --heads heads.json'
 t "an ordinary key has one by its id" refused_text 0 "$plain" admin m1 audit prove "purged=$plain" --keyring demo
 t "a key that was only destroyed has none" refused_text 5 'the logs show no purge of this key' admin m1 audit prove purged=final --keyring demo
+t "a mistyped keyring is named" refused_text 5 "nor its logs know the keyring 'dem'" admin m1 audit prove purged=gone --keyring dem
 
 # -- restores -------------------------------------------------------------------------------------
 t "--key leaves a purged key out" refused_text 1 "left out 'gone', which was purged" restore old.rkbackup --key gone
@@ -55,13 +56,25 @@ t "it brings the earlier namesake back" decrypts twin twin.sealed
 others="final final@1/hmac ringkeep/key ringkeep/key twin twin@1/hmac"
 t "the keyring has only the keys that were not purged" objects "$others"
 t "a copy leaves purged keys out" refused_text 0 'purged objects were not restored.*: 6' restore old.rkbackup --label copy --with-destroyed
+t "a namesake in the copy is no copy of the purged key" report twin '.copies_in == []'
+t "a key that the copy has is purged" refused_text 0 'the keyring copy has a copy' eval 'delete_key final && purge final'
+t "its report names the copy" report final '.in_backups and .copies_in == ["copy"]'
+receipt() { admin m1 audit prove "purged=$1" --keyring demo; }
+t "it has no receipt" refused_text 1 'the keyring copy has a copy of it' receipt final
+t "the copy is assigned" admin m1 keyring assign copy demo-client --po-pin-file "$(pin po)"
+KEYRING=copy t "nor once the copy is in its grace period" eval 'delete_key final && refused_text 1 "has a copy of it" receipt final'
+KEYRING=copy t "the copy's purge completes the erasure" eval 'purge final && receipt final'
+t "a restore says that it undoes a purge" refused_text 0 "'final' was purged, and is back" restore old.rkbackup --key final --with-purged
+t "the key has no receipt again" refused_text 1 'was brought back after its purge' receipt final
 t "the keyring is deleted" destroy_keyring
 t "the receipt outlives it" refused_text 0 'name=gone' admin m1 audit prove purged=gone --keyring demo
 t "its restore leaves purged keys out" refused_text 0 'purged objects were not restored.*: 6' restore old.rkbackup --with-destroyed
 t "it has the others" objects "$others"
 t "--with-purged brings a key back" eval 'restore old.rkbackup --key gone --with-purged && decrypts gone gone.sealed'
 t "after a mere destruction it returns unasked" eval 'delete_key gone && restore old.rkbackup --key gone && decrypts gone gone.sealed'
-t "a keyring returns with its purged keys" eval 'destroy_keyring && restore old.rkbackup --with-destroyed --with-purged && key show plain'
+t "a destruction gives it no receipt" eval 'delete_key gone && refused_text 1 "was brought back" receipt gone'
+t "a keyring returns with its purged keys" eval 'destroy_keyring &&
+    refused_text 0 "purged objects that are back: 1;" restore old.rkbackup --with-destroyed --with-purged && key show plain'
 t "they no longer count as purged" refused_text 5 'remembers no purge' key deleted "$plain"
 t "a backup with purges restores a cluster" eval 'drill_programs && backup new.rkbackup && BUILD=$DIR/bin admin m1 backup drill new.rkbackup --share shares/share-1.txt'
 e2e_finish
