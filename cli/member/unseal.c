@@ -21,7 +21,7 @@
 #define RETRY_MAX_MS 30000u /* the pause after a failure doubles from POLL_MS up to this */
 #define RETEST_MS 600000u
 #define REPORT_MS (UNSEAL_REPORT_VALID_MS / 10)
-#define PEERS_WAIT_MS 60000u /* of --unattended, for a member that has just started */
+#define PATIENCE_MS 60000u /* of --unattended, for the member, its peers and the ways */
 #define LOG_SIZE 4096u
 
 /* Work that is repeated, sooner after a failure. */
@@ -35,7 +35,7 @@ struct unsealer {
     struct cli *s;
     FILE *log;
     char state[LIMIT_NAME];
-    bool awaits_peers;
+    bool is_early; /* this poll has failed in a way that may pass by itself */
     char directory[CLI_PATH];
     bool pinned;
     bool is_unsealed, has_unsealed; /* at the start of this poll, and by it */
@@ -175,12 +175,12 @@ static enum err tend_key(struct unsealer *u, const struct round *r)
     struct cli *s = u->s;
     const bool is_due = strstr(admin_socket_text(&r->status, "unseal_key_due"), u->key_id) != NULL;
     const enum err obstacle = u->is_unsealed ? ERR_OK : check_sealed(s, r);
-    u->awaits_peers =
-        strcmp(admin_socket_text(&r->status, "unseal_key_blocked"), UNSEAL_AWAITS_PEERS) == 0;
     u->report.state = r->has_password ? UNSEAL_HAS_PASSWORD : UNSEAL_WORKS;
     advance_trials(u, r,
                    u->is_unsealed ? is_due && now_ms() >= u->next_proof_ms : obstacle == ERR_OK);
     const enum err e = judge_trials(u, obstacle != ERR_OK);
+    u->is_early = e != ERR_OK || strcmp(admin_socket_text(&r->status, "unseal_key_blocked"),
+                                        UNSEAL_AWAITS_PEERS) == 0;
     if (s->options.service && u->is_unsealed && !is_due && u->report.up_count > 0) {
         TRY(unseal_credential_delete(s, admin_socket_text(&r->status, "co_password_stamp")));
     }
@@ -232,14 +232,15 @@ static enum err tend_password(struct unsealer *u, const struct round *r)
     return e;
 }
 
-/* A key that the core has lost was removed on purpose, which only other ways undo. */
+/* A key that the core has lost was removed on purpose, which only other ways undo. A
+ * missing file of ways is no choice, and would trade a stronger way for the default one. */
 static bool needs_password(const struct unsealer *u, const struct round *r)
 {
     if (!r->store.is_live && (r->store.key == NULL || !u->is_unsealed)) {
         return r->store.key == NULL;
     }
     if (u->is_unsealed) {
-        return r->has_ways && !u->s->options.service &&
+        return r->has_ways && !u->ways.is_implied && !u->s->options.service &&
                !unseal_file_has_exactly(r->store.key, &u->ways);
     }
     bool has_way = false;
@@ -276,15 +277,22 @@ static enum err pin_core(struct unsealer *u)
     return ERR_OK;
 }
 
-static enum err report_no_key(struct cli *s)
+static enum err report_no_key(struct cli *s, const struct round *r)
 {
     const struct cli_source *source = options_source(&s->options, "co");
     const char *file = source != NULL ? source->file : s->options.secrets;
     REQUIRE(!s->options.service,
             cli_error(s, ERR_NOTFOUND, "this member has no unseal key; to make one, run: %s",
                       UNSEAL_FIX));
-    return cli_error(s, ERR_NOTFOUND, "this member has no unseal key; supply the CO password in %s",
-                     file != NULL ? file : "--co-pin-file");
+    REQUIRE(admin_socket_text(&r->status, "unseal_key")[0] == '\0',
+            cli_error(s, ERR_NOTFOUND,
+                      "the core has an unseal key, but %s is missing: check --pins, or give "
+                      "--watch the CO password to replace the key",
+                      r->store.path));
+    return cli_error(s, ERR_NOTFOUND,
+                     "this member has no unseal key; supply the CO password in %s%s",
+                     file != NULL ? file : "--co-pin-file",
+                     s->options.unattended ? ", with which --watch makes one" : "");
 }
 
 static enum err tend(struct unsealer *u, struct round *r)
@@ -311,11 +319,16 @@ static enum err tend(struct unsealer *u, struct round *r)
     for (unsigned i = 0; r->store.key != NULL && i < u->ways.count; i++) {
         memcpy(u->report.down[u->report.down_count++], u->ways.way[i].name, WAY_NAME + 1);
     }
+    REQUIRE(r->store.key == NULL || unseal_file_id(r->store.key)[0] != '\0',
+            cli_error(s, ERR_BAD_CONTENT,
+                      "the unseal key's file %s is damaged: put back a copy, or delete it and make "
+                      "a new key with the CO password",
+                      r->store.path));
     REQUIRE(r->store.key == NULL,
             cli_error(s, ERR_NOTFOUND, "the core does not have the unseal key in %s%s",
                       r->store.path,
                       s->options.service ? "" : "; delete that file to get a new key"));
-    return report_no_key(s);
+    return report_no_key(s, r);
 }
 
 static void write_report(struct unsealer *u, const struct round *r, enum err e)
@@ -365,12 +378,16 @@ static enum err poll_member(struct unsealer *u)
         state = state_member_of(u->state);
     }
     u->is_unsealed = state == STATE_MEMBER_AUTHORIZED;
-    u->has_unsealed = u->awaits_peers = false;
+    u->has_unsealed = u->is_early = false;
     if (state != STATE_MEMBER_SEALED) {
         u->password.sealed_ms = 0;
     }
     if (state != STATE_MEMBER_SEALED && !u->is_unsealed) {
         forget_trials(u);
+        u->is_early = e == ERR_UNREACHABLE || (e == ERR_OK && state == STATE_MEMBER_SILENT);
+        REQUIRE(e != ERR_OK || !u->s->options.unattended,
+                cli_error(u->s, u->is_early ? ERR_BUSY : ERR_WRONG_STATE,
+                          "only a sealed member can be unsealed: see ringkeep status"));
         return e == ERR_OK ? ERR_BUSY : e;
     }
     if (u->is_unsealed && u->s->options.unattended) {
@@ -451,7 +468,7 @@ static enum err keep_unsealed(struct cli *s)
     struct admin_link link = cli_link(s);
     char previous[LOG_SIZE] = "", pins[PATH_MAX];
     *u = (struct unsealer){ .s = s, .log = s->err };
-    const uint64_t patient_until_ms = now_ms() + PEERS_WAIT_MS;
+    const uint64_t patient_until_ms = now_ms() + PATIENCE_MS;
     TRY(cli_report(s, admin_cores_file(&link, pins), &link.failure));
     (void)snprintf(u->directory, sizeof u->directory, "%s", dirname(pins));
     (void)signal(SIGTERM, on_stop); /* a container's first process has no default actions */
@@ -462,8 +479,9 @@ static enum err keep_unsealed(struct cli *s)
             forget_trials(u);
             return output_ok(s);
         }
-        const bool waits = is_trying(u) || (u->awaits_peers && now_ms() < patient_until_ms);
+        const bool waits = (is_trying(u) || u->is_early) && now_ms() < patient_until_ms;
         if (s->options.unattended && e != ERR_OK && !waits) {
+            forget_trials(u);
             return e == ERR_PIN_WAIT ? ERR_BUSY : e; /* that exit code asks for another try */
         }
         await_poll(u);

@@ -208,6 +208,9 @@ enum err stored_password_convert(struct cli *s,
     n.co = &a.login.present;
     n.pcrs = a.pcrs;
     TRY(end(s, p, &a, unseal_store_renew(s, &n, &store)));
-    cli_remark(s, "made an unseal key with the stored CO password");
+    cli_remark(s, "made an unseal key with the stored CO password, in %s%s", store.path,
+               admin_socket_text(status, "unseal_key")[0] != '\0'
+                   ? "; the core's earlier key has ended"
+                   : "");
     return ERR_OK;
 }

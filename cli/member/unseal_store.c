@@ -139,7 +139,10 @@ void unseal_file_decrypt(const json_t *file, const struct way *way, struct way_r
     BUF_SCOPED ciphertext = { 0 };
     if (!decode(file, way, &ciphertext)) {
         way_drop(run);
-        (void)snprintf(run->failure, WAY_FAILURE, "no key is stored for it");
+        const char *other = json_object_iter_key(json_object_iter(json_object_get(file, "ways")));
+        (void)snprintf(run->failure, WAY_FAILURE, "no key is stored for it%s%s",
+                       other != NULL ? ", but for " : "", other != NULL ? other : "");
+        output_clean(run->failure);
     } else if (way->decrypt[0] == '\0') {
         way_start_systemd_decrypt(run, CREDENTIAL, buf_bytes(&ciphertext));
     } else {

@@ -101,6 +101,7 @@ enum err ways_read(struct cli *s, const char *path, struct ways *out)
     memset(out, 0, sizeof *out);
     if (path == NULL && lstat(WAYS_FILE, &st) != 0 && errno == ENOENT) {
         memcpy(out->way[out->count++].name, WAY_SYSTEMD, sizeof WAY_SYSTEMD);
+        out->is_implied = true;
         return ERR_OK;
     }
     const enum err e = read_file(s, path != NULL ? path : WAYS_FILE, out);

@@ -18,6 +18,7 @@
 
 struct ways {
     unsigned count;
+    bool is_implied; /* no file names them */
     struct way {
         char name[WAY_NAME + 1];
         char encrypt[WAY_COMMAND], decrypt[WAY_COMMAND]; /* both empty for the default way */

@@ -62,14 +62,29 @@ first=$(member_field m3 unseal_key)
 way second "$cipher"
 is_replaced() { [[ $(member_field m3 unseal_key) != *"$first"* ]] && grep -q second "$DIR"/unseal-key-*[0-9a-f]; }
 t "another way gets another key" wait_ok 20 "a new key" is_replaced
+second=$(member_field m3 unseal_key)
+export -n RINGKEEP_UNSEAL_CONF && start_unsealer && export RINGKEEP_UNSEAL_CONF
+t "a missing file of ways does not replace the key" eval 'reports "no key is stored for it, but for second" && is "$(member_field m3 unseal_key)" "$second"'
+start_unsealer
 rm "$stored"
 each stop_member && each start_member
 t "the key unseals the cluster" wait_ok 60 "all members" all_authorized
 t "its use is logged" reports "unsealed the member with its unseal key, by the way second"
 stop_unsealer
 each stop_member && each start_member
-once() { "$BUILD/ringkeep" --socket "$DIR/m3/ctl/admin.sock" --pins "$DIR/unsealer.pins" cluster unseal --unattended; }
-t "--unattended unseals with the key, and exits" eval 'becomes m3 sealed && once && member_is m3 authorized'
+once() { "$BUILD/ringkeep" --socket "$DIR/m3/ctl/admin.sock" --pins "${1:-$DIR}/unsealer.pins" cluster unseal --unattended; }
+mkdir -m 700 "$DIR/elsewhere"
+t "other pins name the missing file" eval 'becomes m3 sealed && refused_text 5 "the core has an unseal key, but $DIR/elsewhere" once "$DIR/elsewhere"'
+head -c 100 "$DIR"/unseal-key-* >"$DIR/elsewhere/$(basename "$DIR"/unseal-key-*)"
+t "a damaged file is named" refused_text 1 "is damaged: put back a copy" once "$DIR/elsewhere"
+stop_member m3
+way second "test -e $DIR/reachable || ! touch $DIR/reachable && $cipher"
+once >"$DIR/once.log" 2>&1 &
+waiting=$!
+start_member m3
+wait $waiting
+code=$?
+t "--unattended waits for the member, its peers and a way, and exits" eval 'cat "$DIR/once.log" && is $code 0 && member_is m3 authorized'
 t "the others follow" wait_ok 60 "all members" all_authorized
 
 store co
@@ -90,7 +105,10 @@ t "the mark remains" is_marked
 t "its key is removed" admin m3 cluster remove-unseal-key
 t "the password does not replace a removed key" declines "delete that file to get a new key"
 rm "$DIR"/unseal-key-*
+t "--unattended says how to get a key" refused_text 5 "with which --watch makes one" once
 t "the password leaves a marked member sealed too" declines "tamper state is 'marked'"
 stop_unsealer
 t "SIGTERM ends the command with 0" is $? 0
+stop_member m3 && rm -r "$DIR"/m3/{core,raft,store}/* && start_member m3
+t "--unattended refuses a member without a cluster" refused_text 1 "only a sealed member can be unsealed" once
 e2e_finish
