@@ -5,6 +5,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "proto/stored/kmip_state.h"
+
 static void drop_side(struct plan_side *side)
 {
     struct plan_object *objects = (void *)side->objects.data;
@@ -206,10 +208,14 @@ static void report_problem(struct restore_report *r, const struct copy_step *s)
             "restore a copy of the keyring with --label and --with-destroyed",
             name);
     } else if (s->report == COPY_RECORD_KEPT && inventory_subject(s->item, subject)) {
-        restore_report_add(r,
-                           "conflict: the KMIP name '%s' now belongs to another object, so use the "
-                           "restored one by its id %s",
-                           name, hex_from(bytes_of(subject, ID_SIZE), id));
+        uint8_t common[ID_SIZE];
+        const bool is_hash = kmip_state_common_claim(name, common);
+        restore_report_add(
+            r,
+            "conflict: the KMIP name %s%s%snow belongs to another object, so use the "
+            "restored one by its id %s",
+            is_hash ? "" : "'", is_hash ? "" : name, is_hash ? "" : "' ",
+            hex_from(bytes_of(subject, ID_SIZE), id));
     } else {
         restore_report_add(r, "left out %s '%.255s' (%s)", stored_row(s->item->kind)->noun, name,
                            id);
@@ -266,11 +272,18 @@ static void report_step(struct restore_report *r, const struct copy_step *s)
     }
 }
 
+/* A KMIP key whose name a neighbor had first has no label. */
+static const char *name_or_id(const struct inventory_item *item, char hex[2 * ID_SIZE + 1])
+{
+    return item->name[0] != '\0' ? item->name : hex_from(bytes_of(item->id, ID_SIZE), hex);
+}
+
 /* It fails the command only if a --key has brought nothing back. */
 static void report_purged(const struct restore_plan *p,
                           struct restore_report *problems,
                           struct restore_report *notes)
 {
+    char hex[2 * ID_SIZE + 1];
     for (size_t i = 0; i < p->backup.inventory.count; i++) {
         const struct inventory_item *item = &p->backup.inventory.item[i];
         const struct plan_object *o = plan_object_of(&p->backup, item),
@@ -279,10 +292,10 @@ static void report_purged(const struct restore_plan *p,
         if (o->purged && o->names != 0 && !goes_with_head) {
             restore_report_add((o->names & p->purged) != 0 ? problems : notes,
                                "left out '%.255s', which was purged (see --with-purged)",
-                               item->name);
+                               name_or_id(item, hex));
         } else if (o->unpurged && o->step != NULL && !copy_step_is_refused(o->step) &&
                    (item == item->head || !head->unpurged || head->step == NULL)) {
-            restore_report_add(notes, "'%.255s' was purged, and is back", item->name);
+            restore_report_add(notes, "'%.255s' was purged, and is back", name_or_id(item, hex));
         }
     }
 }
@@ -291,13 +304,14 @@ void restore_plan_report(const struct restore_plan *p,
                          struct restore_report *problems,
                          struct restore_report *notes)
 {
+    char hex[2 * ID_SIZE + 1];
     bool has_states = false;
     report_purged(p, problems, notes);
     COPY_EACH_STEP (&p->copy, s) {
         if (s->action == COPY_REPORT) {
             report_step(s->problem ? problems : notes, s);
         } else if (copy_step_stays_disabled(s)) {
-            restore_report_add(notes, "key '%.255s%s' stays %s", s->item->name,
+            restore_report_add(notes, "key '%.255s%s' stays %s", name_or_id(s->item, hex),
                                s->item->version == 1 ? "@1" : "",
                                restriction_use_name(s->restriction.flags));
         } else if (s->revocation != REVOKED_NEVER && !copy_step_is_refused(s)) {

@@ -5,10 +5,10 @@
 #include <client.pb-c.h>
 #include <command.pb-c.h>
 #include <peer.pb-c.h>
+#include <sys/param.h>
 
 #include "appliance/limits.h"
 #include "keyring/store/purged.h"
-#include "keyring/store/tombstones.h"
 #include "proto/frame.h"
 #include "proto/wire.h"
 
@@ -75,22 +75,17 @@ static void ask(struct asked *m, uint64_t raft_id, bool self, Ringkeep__PurgeSpa
     }
 }
 
-/* *reused: the id, which for a named key stands for its name, has had an object since the purge. */
 static enum err load(const struct request *r, Ringkeep__PurgedRow **out, bool *reused)
 {
-    struct destruction last;
     const struct bytes id = wire_bytes(((const Ringkeep__Find *)r->message)->purged_id);
     REQUIRE(id.size == ID_SIZE, ERR_MALFORMED);
     REQUIRE(session_sees_private(&r->session), ERR_LOGIN_REQUIRED);
     const struct rows_key key = rows_key_pair(bytes_of(r->session.keyring_id, ID_SIZE), id);
-    enum err e = rows_get_purged(r->view, rows_key_bytes(&key), out);
+    const enum err e = rows_get_purged(r->view, rows_key_bytes(&key), out);
     if (e != ERR_OK) {
         return e == ERR_NOTFOUND ? ERR_OK : e;
     }
-    TRY(tombstones_describe(r->view, rows_key_bytes(&key), &last));
-    e = rows_exist(r->view, STORE_OBJECTS, rows_key_bytes(&key));
-    *reused = e == ERR_OK || last.number > (*out)->number;
-    return e == ERR_NOTFOUND ? ERR_OK : e;
+    return purged_is_back(r->view, r->session.keyring_id, id.data, reused);
 }
 
 static enum err report_copies(const struct request *r, struct survey *s)
@@ -126,8 +121,12 @@ void find_purged(struct request *r)
         return;
     }
     span.created_s = row->created_s;
-    span.purged_s = s->report.purged_s = row->purged_s;
-    span.index = row->index;
+    span.purged_s = MAX(row->purged_s, row->copy_s);
+    span.index = MAX(row->index, row->copy_index);
+    if (s->copies.count > 0 || s->copies.is_ending) {
+        span.index = UINT64_MAX;
+    }
+    s->report.purged_s = row->purged_s;
     s->report.holders = s->holders;
     s->report.n_holders = count;
     s->report.has_later_key = s->report.later_key = reused;

@@ -14,17 +14,22 @@
 #include "proto/status.h"
 
 struct search {
-    const char *key;
+    const char *key, *id; /* the id is the key in lower case, or NULL */
     struct audit_name keyring;
     json_t *purges;
 };
+
+static bool is_by_id(const struct search *x, const json_t *record)
+{
+    return x->id != NULL && format_is(record, "object", x->id);
+}
 
 static enum err on_record(void *arg, json_t *record)
 {
     struct search *x = arg;
     TRY(audit_name_learn(&x->keyring, record)); /* the keyring may have been deleted */
     if (format_is(record, "what", "object purged") && format_is(record, "result", "OK") &&
-        (format_is(record, "object", x->key) || audit_uses_is_of_key(record, x->key, NULL))) {
+        (is_by_id(x, record) || audit_uses_is_of_key(record, x->key, NULL))) {
         REQUIRE(json_array_append(x->purges, record) == 0, ERR_NOMEM);
     }
     return ERR_OK;
@@ -32,7 +37,7 @@ static enum err on_record(void *arg, json_t *record)
 
 /* A receipt would mislead while the cluster has the key. */
 static enum err require_erased(struct cli *s,
-                               const char *key,
+                               const struct search *x,
                                const json_t *record,
                                uint64_t number)
 {
@@ -40,20 +45,19 @@ static enum err require_erased(struct cli *s,
     struct cli_ask ask = { .command = command_admin("audit read") };
     char hex[2 * ID_SIZE + 1];
     uint8_t id[ID_SIZE];
-    record_id_of_key(key, id);
+    record_id_of_key(x->key, id);
     ask_text(&ask, "keyring", format_field(record, "keyring"));
-    ask_text(&ask, "object",
-             format_is(record, "object", key) ? key : hex_from(bytes_of(id, ID_SIZE), hex));
+    ask_text(&ask, "object", is_by_id(x, record) ? x->id : hex_from(bytes_of(id, ID_SIZE), hex));
     TRY(admin_command_send(s, &ask, &r));
     REQUIRE(admin_socket_number(&r, "purge_undone") == 0,
             cli_error(s, ERR_CONFLICT,
-                      "the key was brought back after its purge (record %llu of member %s): "
-                      "destroy and purge it again",
+                      "the key was brought back after its purge (record %llu of member %s), or "
+                      "another took its name: purge that too, or prove the record by its number",
                       (unsigned long long)number, format_field(record, "member")));
     REQUIRE(r.reply->n_rows == 0,
             cli_error(s, ERR_CONFLICT,
                       "the key was purged (record %llu of member %s), but the keyring %s has a "
-                      "copy of it: destroy and purge it there",
+                      "copy of it: purge it there, or destroy that keyring",
                       (unsigned long long)number, format_field(record, "member"),
                       status_row_text(r.reply->rows[0], "label")));
     return ERR_OK;
@@ -63,11 +67,17 @@ enum err audit_receipt_find(struct cli *s, const char *key, struct audit_receipt
 {
     AUDIT_SOURCE_SCOPED from = { .s = s, .in = s->options.in };
     json_auto_t *purges = json_array(), *gaps = json_array();
-    struct search x = { key, { .field = "keyring", .name = s->options.keyring }, purges };
+    struct search x = { key, NULL, { .field = "keyring", .name = s->options.keyring }, purges };
     const char *latest = "";
     const json_t *found = NULL;
+    uint8_t id[ID_SIZE];
+    char hex[2 * ID_SIZE + 1];
+    REQUIRE(key[0] != '\0', cli_error(s, ERR_USAGE, "purged= needs a key's name or id"));
     if (s->options.keyring == NULL || (from.in != NULL && strcmp(from.in, "-") == 0)) {
         return cli_error(s, ERR_USAGE, "purged=KEY needs --keyring, and cannot read a pipe");
+    }
+    if (hex_to(key, id, ID_SIZE) == ERR_OK) {
+        x.id = hex_from(bytes_of(id, ID_SIZE), hex);
     }
     (void)!audit_name_ask(s, &x.keyring);
     TRY(audit_evidence_read(&(struct audit_evidence){
@@ -101,5 +111,10 @@ enum err audit_receipt_find(struct cli *s, const char *key, struct audit_receipt
                          "the logs show no purge of this key: give an ordinary key by its object "
                          "id, and check the logs with 'ringkeep audit verify'");
     }
-    return from.in != NULL ? ERR_OK : require_erased(s, key, found, out->number);
+    if (from.in != NULL) {
+        cli_warning(s, "a log's file cannot show whether the key has stayed erased; without --in, "
+                       "the cluster is asked");
+        return ERR_OK;
+    }
+    return require_erased(s, &x, found, out->number);
 }

@@ -14,6 +14,7 @@
 #include "client/ha/undelete.h"
 #include "client/transit/purge_report.h"
 #include "proto/policy.h"
+#include "proto/stored/kmip_state.h"
 
 static void advise(struct cli *s, const struct record_store *store, const char *key)
 {
@@ -93,6 +94,25 @@ static json_t *time_of(uint64_t unix_s)
     return json_string(text);
 }
 
+/* Only the first application to use a KMIP name gets it as a label. */
+static void add_kmip_fields(const struct inventory_item *head, json_t *row)
+{
+    for (const struct inventory_item *item = head; item != NULL; item = item->next) {
+        if (item->kind == STORED_KMIP_STATE) {
+            const struct bytes state = kmip_state_attributes(buf_bytes(&item->value));
+            const struct bytes name =
+                                   ttlv_find(kmip_state_value(state, "Name"), TAG_NAME_VALUE).value,
+                               owner = kmip_state_value(state, KMIP_STATE_OWNER).value;
+            if (name.size > 0) {
+                (void)json_object_set_new(row, "kmip_name", json_string(format_label(name)));
+            }
+            if (owner.size > 0) {
+                (void)json_object_set_new(row, "kmip_owner", json_string(format_label(owner)));
+            }
+        }
+    }
+}
+
 static enum err add_row(const struct ha_undeletion *x,
                         unsigned member,
                         const struct inventory_item *head,
@@ -120,6 +140,7 @@ static enum err add_row(const struct ha_undeletion *x,
                   time_of(deleted_of(d, head)->deleted_s), "until", time_of(until_s), "member",
                   x->group != NULL ? x->group->member[member].name : NULL);
     REQUIRE(json_array_append_new(rows, row) == 0, ERR_NOMEM);
+    add_kmip_fields(head, row);
     return ERR_OK;
 }
 
@@ -142,25 +163,38 @@ static const char *cell(const json_t *rows, size_t i, const char *name)
 static enum err print_table(struct cli *s, json_t *result)
 {
     static const struct output_column columns[] = {
-        { "LABEL", "label" },     { "KIND", "kind" },   { "OBJECT", "object" },
-        { "DELETED", "deleted" }, { "UNTIL", "until" }, { "MEMBER", "member" }
+        { "LABEL", "label" },         { "KIND", "kind" },       { "OBJECT", "object" },
+        { "DELETED", "deleted" },     { "UNTIL", "until" },     { "MEMBER", "member" },
+        { "KMIP NAME", "kmip_name" }, { "OWNER", "kmip_owner" }
     };
+    struct output_column shown[sizeof columns / sizeof columns[0]];
+    size_t count = 0;
     const json_t *rows = json_object_get(result, "rows");
     if (json_array_size(rows) == 0) {
         cli_remark(s, "the keyring has no deleted keys");
         return ERR_OK;
     }
-    return output_columns(s, rows, columns,
-                          sizeof columns / sizeof columns[0] -
-                              (cell(rows, 0, "member") == NULL ? 1 : 0));
+    for (size_t c = 0; c < sizeof columns / sizeof columns[0]; c++) {
+        size_t i = 0;
+        while (i < json_array_size(rows) && cell(rows, i, columns[c].field) == NULL) {
+            i++;
+        }
+        if (i < json_array_size(rows)) {
+            shown[count++] = columns[c];
+        }
+    }
+    return output_columns(s, rows, shown, count);
 }
 
 static void print_names(struct cli *s, const char *verb, const json_t *rows)
 {
     for (size_t i = 0; i < json_array_size(rows); i++) {
         const char *member = cell(rows, i, "member"), *label = cell(rows, i, "label");
-        cli_remark(s, "%s %s %s '%s'%s%s", verb, cell(rows, i, "kind"), cell(rows, i, "object"),
-                   label != NULL ? label : "?", member != NULL ? " in " : "",
+        const char *owner = cell(rows, i, "kmip_owner"), *name = cell(rows, i, "kmip_name");
+        label = name != NULL ? name : label;
+        cli_remark(s, "%s %s %s '%s'%s%s%s%s", verb, cell(rows, i, "kind"), cell(rows, i, "object"),
+                   label != NULL ? label : "?", owner != NULL ? " of " : "",
+                   owner != NULL ? owner : "", member != NULL ? " in " : "",
                    member != NULL ? member : "");
     }
 }

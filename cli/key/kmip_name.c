@@ -24,6 +24,12 @@ static bool is_application(const char *owner)
     return bytes_start_with(bytes_of_text(owner), KMIP_OWNER_PREFIX);
 }
 
+static bool are_neighbors(const struct named_kmip_holders *h)
+{
+    return h->count == 2 && is_application(h->at[0].owner) && is_application(h->at[1].owner) &&
+           strcmp(h->at[0].owner, h->at[1].owner) != 0;
+}
+
 /* ERR_USAGE unless the holders are one object, and perhaps a public key that is no neighbor's. */
 static enum err find_holders(const struct record_store *store,
                              const char *name,
@@ -35,9 +41,7 @@ static enum err find_holders(const struct record_store *store,
     const size_t others = h->count;
     TRY(named_kmip_holders(store, STORED_KMIP_PUBLIC_NAME, name, flags, h));
     REQUIRE(others <= 1 && h->count - others <= 1, ERR_USAGE);
-    REQUIRE(h->count < 2 || !is_application(h->at[0].owner) || !is_application(h->at[1].owner) ||
-                strcmp(h->at[0].owner, h->at[1].owner) == 0,
-            ERR_USAGE);
+    REQUIRE(!are_neighbors(h), ERR_USAGE);
     return ERR_OK;
 }
 
@@ -65,6 +69,30 @@ enum err key_kmip_check_unique(struct cli *s, const struct record_store *store, 
     TRY(named_kmip_describe(&h, &ids));
     return cli_error(s, ERR_USAGE,
                      "several KMIP applications have the name '%s'; select an object by its id: %s",
+                     name, (const char *)ids.data);
+}
+
+enum err key_kmip_check_label(struct cli *s,
+                              const struct record_store *store,
+                              const char *name,
+                              const uint8_t labeled[ID_SIZE])
+{
+    BUF_SCOPED state = { 0 }, ids = { 0 };
+    struct named_kmip_holders h = { .count = 0 };
+    bool exists = false;
+    if (named_kmip_holders(store, STORED_KMIP_NAME, name, RECORD_LOCAL, &h) != ERR_OK ||
+        h.count != 1 || id_equal(h.at[0].id, labeled) ||
+        named_kmip_state(store, labeled, RECORD_LOCAL, &state, &exists) != ERR_OK) {
+        return ERR_OK;
+    }
+    named_kmip_add(&h, labeled, kmip_state_attributes(buf_bytes(&state)));
+    if (!are_neighbors(&h)) {
+        return ERR_OK;
+    }
+    TRY(named_kmip_describe(&h, &ids));
+    return cli_error(s, ERR_USAGE,
+                     "'%s' is the label of one KMIP application's key, and the name of another's; "
+                     "select an object by its id: %s",
                      name, (const char *)ids.data);
 }
 

@@ -21,6 +21,11 @@ enum err key_kmip_holders(const struct record_store *store,
 enum err key_kmip_check_unique(struct cli *s,
                                const struct record_store *store,
                                const char *name) MUST_USE;
+/* Reports ERR_USAGE if this object has the name as its label, and another application in KMIP. */
+enum err key_kmip_check_label(struct cli *s,
+                              const struct record_store *store,
+                              const char *name,
+                              const uint8_t labeled[ID_SIZE]) MUST_USE;
 /* Warns if the name selects the objects `found` for the command, but another one for KMIP. */
 void key_kmip_warn_of_holder(struct cli *s,
                              const struct record_store *store,

@@ -392,11 +392,29 @@ static bool may_be_of_kmip(const struct key_match *m)
            template_u64_or_zero(buf_bytes(&m->attributes), CKA_CLASS) == CKO_PUBLIC_KEY;
 }
 
+/* An application can give its key a neighbor's object id as a name. */
+static bool is_by_object_id(const struct key_match *m)
+{
+    uint8_t id[ID_SIZE];
+    return m->count == 1 && hex_to(m->name, id, ID_SIZE) == ERR_OK && id_equal(id, m->found[0]);
+}
+
+static enum err check_kmip_name(struct cli *s, const struct lookup *l)
+{
+    const struct key_match *m = l->m;
+    const struct record_store store = { l->c, l->keyring_id };
+    if (is_by_object_id(m) || (m->count == 1 && !may_be_of_kmip(m))) {
+        return ERR_OK;
+    }
+    TRY(key_kmip_check_unique(s, &store, m->name));
+    return m->count > 0 ? key_kmip_check_label(s, &store, m->name, m->found[0]) : ERR_OK;
+}
+
 static void warn_of_kmip_name(struct cli *s, const struct lookup *l)
 {
     const struct key_match *m = l->m;
     const struct bytes found = bytes_of(m->found, m->count * ID_SIZE);
-    if (!m->follows_kmip && has_id_of_kmip(m)) {
+    if (!m->follows_kmip && has_id_of_kmip(m) && !is_by_object_id(m)) {
         key_kmip_warn_of_holder(s, &(struct record_store){ l->c, l->keyring_id }, m->name, found);
     }
 }
@@ -456,8 +474,8 @@ static enum err key_match_find(struct cli *s,
     }
     const uint64_t wanted = m->class[0];
     enum err e = look_up(&l);
-    if (e == ERR_OK && (m->count != 1 || may_be_of_kmip(m))) {
-        TRY(key_kmip_check_unique(s, &(struct record_store){ c, id }, m->name));
+    if (e == ERR_OK) {
+        TRY(check_kmip_name(s, &l));
     }
     if (e == ERR_OK && m->count == 0 && (m->or_public || m->or_certificate)) {
         m->class[0] = m->or_public ? CKO_PUBLIC_KEY : CKO_CERTIFICATE;

@@ -69,7 +69,7 @@ struct search {
     enum err error;
 };
 
-static void add_holder(struct named_kmip_holders *h, const uint8_t id[ID_SIZE], struct bytes state)
+void named_kmip_add(struct named_kmip_holders *h, const uint8_t id[ID_SIZE], struct bytes state)
 {
     const struct bytes owner = kmip_state_value(state, KMIP_STATE_OWNER).value;
     size_t i = 0;
@@ -91,7 +91,7 @@ static enum err add_if_holder(void *arg, const char *name, const uint8_t id[ID_S
     TRY(named_kmip_state(s->store, id, s->flags, &state, &exists));
     const struct bytes attributes = kmip_state_attributes(buf_bytes(&state));
     REQUIRE(exists && kmip_state_claims(attributes, name), ERR_NOTFOUND);
-    add_holder(s->out, id, attributes);
+    named_kmip_add(s->out, id, attributes);
     return ERR_OK;
 }
 

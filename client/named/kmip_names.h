@@ -47,6 +47,8 @@ enum err named_kmip_holders(const struct record_store *store,
                             const char *name,
                             unsigned flags,
                             struct named_kmip_holders *out) MUST_USE;
+/* Adds an object with the owner in its KMIP attributes, unless it is listed. */
+void named_kmip_add(struct named_kmip_holders *h, const uint8_t id[ID_SIZE], struct bytes state);
 /* Appends a string with the ids and their owners. */
 enum err named_kmip_describe(const struct named_kmip_holders *h, struct buf *out) MUST_USE;
 /* Marks an existing common claim as shared. */

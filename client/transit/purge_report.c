@@ -91,7 +91,7 @@ static json_t *summarize(const struct tally *t, const json_t *until)
     const unsigned long long count = t->backups;
     if (json_array_size(t->copies_in) > 0) {
         return json_sprintf("the key is not erased: the keyring %s has a copy of it, which new "
-                            "backups also hold; destroy and purge it there",
+                            "backups also hold; purge it there, or destroy that keyring",
                             json_string_value(json_array_get(t->copies_in, 0)));
     }
     if (t->later_key) {

@@ -56,6 +56,7 @@ static enum err erase(struct apply *a,
                       const Ringkeep__DeletedObjectRow *row)
 {
     TRY(apply_partition_charge(k, 0, apply_deleted_charged(a, row)));
+    TRY(apply_purged_copy_ends(a, row->object));
     TRY(apply_deleted_remove(a, k, number, row));
     return apply_uses_forget(a, wire_bytes(k->keyring_id), row->object->handle);
 }
@@ -230,6 +231,7 @@ enum err apply_deleted_dispose(struct apply *a,
     if (days == 0 || !m->has_destroys ||
         (m->destroys != DESTROYS_OBJECT && m->destroys != DESTROYS_RECORD)) {
         apply_rollover_forget(a, k, wire_bytes(object->blob));
+        TRY(apply_purged_copy_ends(a, object));
         TRY(apply_uses_forget(a, wire_bytes(k->keyring_id), object->handle));
         return apply_partition_charge(k, 0, object->blob.len);
     }

@@ -138,6 +138,12 @@ enum err apply_purged_note(struct apply *a,
                            const struct key_state *lineage) MUST_USE;
 enum err apply_purged_stored(struct apply *a, const struct blob_header *h) MUST_USE;
 enum err apply_purged_restored(struct apply *a, struct bytes keyring_id) MUST_USE;
+/* Call before an object is erased for good, or before any row of a keyring is swept. Backups have
+ * held it until now, which matters to the other keyrings that have purged it. */
+enum err apply_purged_copy_ends(struct apply *a, const struct Ringkeep__ObjectRow *object) MUST_USE;
+enum err apply_purged_row_swept(struct apply *a,
+                                enum store_table table,
+                                struct bytes value) MUST_USE;
 enum err apply_purged_put(struct apply *a,
                           struct bytes key,
                           const struct Ringkeep__PurgedRow *row) MUST_USE;

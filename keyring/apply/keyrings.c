@@ -355,6 +355,7 @@ static enum err sweep_table(struct apply *a,
     struct bytes key, value;
     while (*budget > 0) {
         TRY(store_seek(a->v, table, prefix, bytes_of(NULL, 0), &key, &value));
+        TRY(apply_purged_row_swept(a, table, value));
         TRY(store_txn_delete(a->t, table, key));
         (*budget)--;
     }

@@ -27,6 +27,11 @@ static enum err find(const struct apply *a, struct rows_key key, Ringkeep__Purge
     return e == ERR_NOTFOUND ? ERR_OK : e;
 }
 
+static struct rows_key reversed(struct bytes key)
+{
+    return key_of(key.data + ID_SIZE, key.data);
+}
+
 static enum err forget(struct apply *a, struct rows_key key)
 {
     ROW_SCOPED Ringkeep__PurgedRow *row = NULL;
@@ -35,6 +40,8 @@ static enum err forget(struct apply *a, struct rows_key key)
         return ERR_OK;
     }
     const struct rows_key order = rows_key_order(row->purged_s, rows_key_bytes(&key));
+    const struct rows_key by_id = reversed(rows_key_bytes(&key));
+    TRY(store_txn_delete(a->t, STORE_PURGED_IDS, rows_key_bytes(&by_id)));
     TRY(store_txn_delete(a->t, STORE_PURGED_ORDER, rows_key_bytes(&order)));
     return store_txn_delete(a->t, STORE_PURGED, rows_key_bytes(&key));
 }
@@ -42,6 +49,8 @@ static enum err forget(struct apply *a, struct rows_key key)
 enum err apply_purged_put(struct apply *a, struct bytes key, const Ringkeep__PurgedRow *row)
 {
     const struct rows_key order = rows_key_order(row->purged_s, key);
+    const struct rows_key by_id = reversed(key);
+    TRY(store_txn_put(a->t, STORE_PURGED_IDS, rows_key_bytes(&by_id), bytes_of("", 0)));
     TRY(store_txn_put(a->t, STORE_PURGED_ORDER, rows_key_bytes(&order), bytes_of("", 0)));
     return rows_put(a->t, STORE_PURGED, key, row);
 }
@@ -137,6 +146,58 @@ enum err apply_purged_note(struct apply *a,
         TRY(remember(a, key_of(h.keyring_id, key_id), row));
     }
     return remember(a, key_of(h.keyring_id, h.object_id), row);
+}
+
+static enum err note_copy(struct apply *a, struct rows_key key)
+{
+    ROW_SCOPED Ringkeep__PurgedRow *old = NULL;
+    TRY(find(a, key, &old));
+    if (old == NULL) {
+        return ERR_OK;
+    }
+    Ringkeep__PurgedRow row = *old;
+    row.has_copy_s = row.has_copy_index = 1;
+    row.copy_s = a->stamp;
+    row.copy_index = a->index;
+    return rows_put(a->t, STORE_PURGED, rows_key_bytes(&key), &row);
+}
+
+enum err apply_purged_copy_ends(struct apply *a, const Ringkeep__ObjectRow *object)
+{
+    STORE_CURSOR_SCOPED *cursor = NULL;
+    struct blob_header h;
+    struct bytes key, value;
+    if (store_count(a->v, STORE_PURGED) == 0 ||
+        blob_parse(wire_bytes(object->blob), &h) != ERR_OK) {
+        return ERR_OK;
+    }
+    enum err e = store_cursor_open(a->v, STORE_PURGED_IDS, bytes_of(purged_id_of(&h), ID_SIZE),
+                                   none, &cursor);
+    while (e == ERR_OK && (e = store_cursor_next(cursor, &key, &value)) == ERR_OK) {
+        REQUIRE(key.size == 2 * (size_t)ID_SIZE, ERR_CORRUPT);
+        if (!id_equal(key.data + ID_SIZE, h.keyring_id)) {
+            TRY(note_copy(a, key_of(key.data + ID_SIZE, h.object_id)));
+        }
+    }
+    return e == ERR_NOTFOUND ? ERR_OK : e;
+}
+
+enum err apply_purged_row_swept(struct apply *a, enum store_table table, struct bytes value)
+{
+    ROW_SCOPED Ringkeep__ObjectRow *live = NULL;
+    ROW_SCOPED Ringkeep__DeletedObjectRow *deleted = NULL;
+    if (store_count(a->v, STORE_PURGED) == 0) {
+        return ERR_OK;
+    }
+    if (table == STORE_OBJECTS) {
+        TRY(rows_unpack(table, value, &live));
+        return apply_purged_copy_ends(a, live);
+    }
+    if (table == STORE_DELETED_OBJECTS) {
+        TRY(rows_unpack(table, value, &deleted));
+        return apply_purged_copy_ends(a, deleted->object);
+    }
+    return ERR_OK;
 }
 
 /* Forgets the purge of an object that is back, unless its order is too high to be that object. */

@@ -74,6 +74,21 @@ static enum err visit_deleted(void *arg, struct bytes key, const Ringkeep__SoftD
     return visit(arg, key, row->keyring);
 }
 
+static enum err visit_destroyed(const struct search *x)
+{
+    STORE_CURSOR_SCOPED *cursor = NULL;
+    const struct bytes none = bytes_of(NULL, 0);
+    struct bytes key, value;
+    enum err e = store_cursor_open(x->v, STORE_PURGING, none, none, &cursor);
+    while (e == ERR_OK && !x->out->is_ending &&
+           (e = store_cursor_next(cursor, &key, &value)) == ERR_OK) {
+        REQUIRE(key.size == ID_SIZE, ERR_CORRUPT);
+        const enum err held = holds_copy(x, key, &x->out->is_ending);
+        REQUIRE(held == ERR_OK || held == ERR_NOTFOUND, held);
+    }
+    return e == ERR_NOTFOUND ? ERR_OK : e;
+}
+
 enum err purged_find_copies(const struct store_view *v,
                             const uint8_t keyring_id[ID_SIZE],
                             const uint8_t id[ID_SIZE],
@@ -81,6 +96,8 @@ enum err purged_find_copies(const struct store_view *v,
 {
     struct search x = { v, keyring_id, id, out };
     out->count = 0;
+    out->is_ending = false;
+    TRY(visit_destroyed(&x));
     TRY(query_each_keyring(v, bytes_of(NULL, 0), visit, &x));
     if (out->count == PURGED_COPIES_NAMED) {
         return ERR_OK;
@@ -93,17 +110,17 @@ enum err purged_is_back(const struct store_view *v,
                         const uint8_t id[ID_SIZE],
                         bool *out)
 {
+    ROW_SCOPED Ringkeep__PurgedRow *row = NULL;
     const struct rows_key key = rows_key_pair(bytes_of(keyring_id, ID_SIZE), bytes_of(id, ID_SIZE));
     struct destruction last;
-    bool remembered = false;
-    *out = false;
-    TRY(has_row(v, STORE_PURGED, keyring_id, id, &remembered));
-    if (remembered) {
-        return ERR_OK;
-    }
+    const enum err e = rows_get_purged(v, rows_key_bytes(&key), &row);
+    REQUIRE(e == ERR_OK || e == ERR_NOTFOUND, e);
     TRY(has_row(v, STORE_OBJECTS, keyring_id, id, out));
     TRY(tombstones_describe(v, rows_key_bytes(&key), &last));
-    /* It may have been destroyed again. Rows that were displaced leave no evidence. */
-    *out = *out || (last.number != 0 && store_count(v, STORE_PURGED) < LIMIT_PURGED);
+    if (row != NULL) {
+        *out = *out || last.number > row->number;
+    } else { /* a return removes the row, and so does a full table */
+        *out = *out || (last.number != 0 && store_count(v, STORE_PURGED) < LIMIT_PURGED);
+    }
     return ERR_OK;
 }

@@ -4,7 +4,8 @@
  *
  * STORE_PURGED        keyring id || id. The id is an object's, or the key_state_id of a named key,
  *                     which tells its record from that of a namesake.
- * STORE_PURGED_ORDER  purged_s u64 || keyring id || id. The value is empty. */
+ * STORE_PURGED_ORDER  purged_s u64 || keyring id || id. The value is empty.
+ * STORE_PURGED_IDS    id || keyring id. The value is empty. */
 #ifndef RINGKEEP_KEYRING_STORE_PURGED_H
 #define RINGKEEP_KEYRING_STORE_PURGED_H
 
@@ -24,12 +25,14 @@ static inline const uint8_t *purged_id_of(const struct blob_header *h)
 struct purged_copies {
     char label[PURGED_COPIES_NAMED][LIMIT_LABEL + 1];
     unsigned count;
+    bool is_ending; /* one is in a destroyed keyring, whose rows are still being erased */
 };
 enum err purged_find_copies(const struct store_view *v,
                             const uint8_t keyring_id[ID_SIZE],
                             const uint8_t id[ID_SIZE],
                             struct purged_copies *out) MUST_USE;
-/* For an object that is known to have been purged: whether it has returned to its keyring since. */
+/* For an object that is known to have been purged: whether the id, which for a named key stands for
+ * its name, has had an object since. */
 enum err purged_is_back(const struct store_view *v,
                         const uint8_t keyring_id[ID_SIZE],
                         const uint8_t id[ID_SIZE],

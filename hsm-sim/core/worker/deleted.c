@@ -82,8 +82,8 @@ static enum err add_attributes(
     }
     TRY(e);
     const enum stored_kind kind = kind_of(&use);
-    *has_value =
-        kind == STORED_KEY_STATE || kind == STORED_KMIP_NAME || kind == STORED_KMIP_PUBLIC_NAME;
+    *has_value = kind == STORED_KEY_STATE || kind == STORED_KMIP_STATE ||
+                 kind == STORED_KMIP_NAME || kind == STORED_KMIP_PUBLIC_NAME;
     return container_list_add(list, use.opened.a);
 }
 

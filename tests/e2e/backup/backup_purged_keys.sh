@@ -42,6 +42,9 @@ t "it verifies" eval 'admin m1 --json audit heads >heads.json && admin m1 audit 
     admin m1 audit verify --in vouched --heads heads.json'
 t "an ordinary key has one by its id" refused_text 0 "$plain" admin m1 audit prove "purged=$plain" --keyring demo
 t "a key that was only destroyed has none" refused_text 5 'the logs show no purge of this key' admin m1 audit prove purged=final --keyring demo
+t "an id may be in upper case" refused_text 0 "$plain" admin m1 audit prove "purged=${plain^^}" --keyring demo
+t "a file gives a receipt, with a warning" eval 'admin m1 audit export --out log &&
+    refused_text 0 "whether the key has stayed erased" admin m1 audit prove purged=gone --keyring demo --in log'
 t "a mistyped keyring is named" refused_text 5 "nor its logs know the keyring 'dem'" admin m1 audit prove purged=gone --keyring dem
 
 # -- restores -------------------------------------------------------------------------------------
@@ -63,7 +66,16 @@ receipt() { admin m1 audit prove "purged=$1" --keyring demo; }
 t "it has no receipt" refused_text 1 'the keyring copy has a copy of it' receipt final
 t "the copy is assigned" admin m1 keyring assign copy demo-client --po-pin-file "$(pin po)"
 KEYRING=copy t "nor once the copy is in its grace period" eval 'delete_key final && refused_text 1 "has a copy of it" receipt final'
+holders() { key deleted final --json | jq '.purge.members[0] | select(.unknown == null) | .count' | grep .; }
+t "the member can count its backups" wait_ok 10 "the directory's scan" holders
+before=$(holders)
+counts_one_more() { is "$(holders)" $((before + 1)); }
+t "a backup of the copy counts" eval 'admin m1 backup create && wait_ok 10 "the scan" counts_one_more'
 KEYRING=copy t "the copy's purge completes the erasure" eval 'purge final && receipt final'
+t "that backup still counts, unlike a later one" eval 'admin m1 backup create && wait_ok 10 "the scan" counts_one_more'
+t "a copy that ends with its keyring counts until then" eval 'restore old.rkbackup --label second --with-destroyed --with-purged &&
+    admin m1 backup create && KEYRING=second destroy_keyring && ((before += 2)) && wait_ok 10 "the scan" counts_one_more &&
+    report final ".copies_in == []"'
 t "a restore says that it undoes a purge" refused_text 0 "'final' was purged, and is back" restore old.rkbackup --key final --with-purged
 t "the key has no receipt again" refused_text 1 'was brought back after its purge' receipt final
 t "the keyring is deleted" destroy_keyring

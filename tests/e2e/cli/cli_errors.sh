@@ -125,7 +125,7 @@ cases <<'EOF'
 4|then further attempts are delayed|keyring assign demo demo-client --po-pin-file $DIR/new.pin
 4|then further attempts are delayed|cluster clock --co-pin-file $DIR/new.pin
 6|this core already has an Auditor|auditor init --auditor-pin-file $DIR/new.pin
-2|give the keyring's label|keyring assign '' demo-client --po-pin-file $(pin po)
+2|give the keyring's label or id|keyring assign '' demo-client --po-pin-file $(pin po)
 2|give the client's name|keyring assign demo '' --po-pin-file $(pin po)
 2|the name must have 1 to 64|affinity create '' --po-pin-file $(pin po)
 2|give the name of the affinity group|affinity delete '' --po-pin-file $(pin po)

@@ -75,6 +75,8 @@ TOKEN=$sudo t "sudo enables" eval 'enable signer && p11_signs'
 t "the key is deleted" delete signer
 TOKEN=$sudo t "sudo purges" gives 200 PUT keys/signer/purge
 t "that purge has a receipt" refused_text 0 'name=signer' admin m1 audit prove purged=signer --keyring demo
+t "a later key of that name prevents it" eval 'gives 200 PUT keys/signer "{}" &&
+    refused_text 1 "another took its name" admin m1 audit prove purged=signer --keyring demo'
 t "an ordinary key is disabled and enabled" eval 'as_user key create demo --type aes:256 --label plain && disable plain && enable plain &&
     twin_encrypts plain 200'
 t "an unknown key is refused" eval 'gives 400 DELETE keys/none/soft-delete && enable none 400 && gives 400 PUT keys/none/purge'

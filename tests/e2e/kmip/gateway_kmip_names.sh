@@ -39,6 +39,9 @@ t "key show lists the ids" lists_both 2 principal key show principal
 t "key config lists the ids" lists_both 2 principal key config principal --state disabled
 t "key destroy lists the ids" lists_both 2 disk key destroy disk --confirm disk
 t "key clone lists the ids" lists_both 2 disk clone one two disk
+t "a label that is a neighbor's name is refused" eval 'names sales:register:moved sales:rename:moved:away staff:register:moved &&
+    refused_text 2 "is the label of one KMIP application.*app:staff.*app:sales" key destroy moved --confirm moved &&
+    refused 2 key config moved --state disabled'
 t "kmip-assign refuses an identifier of several" refused_text 1 '2 owners have.*app:sales.*app:staff' assign 1 third
 t "it does not give an owner a name twice" refused_text 1 "both have the name 'disk'" assign "$(id_of staff.disk)" sales
 t "it then moves none of an owner's objects" eval 'names staff:register:alone && refused_text 1 "both have" assign app:staff sales && names staff:finds:alone'
@@ -53,6 +56,7 @@ t "it gives the second key a label of its own" refused_text 0 "principal\.$(id_o
 t "a name outlasts its first holder" eval 'erase sales.disk && names staff:finds:disk sales:lacks:disk'
 t "a command takes the name of one application" refused_text 0 "$(id_of staff.disk)" key show disk
 t "undeletion refuses the name of two deleted keys" eval 'erase staff.disk && lists_both 2 disk key undelete disk'
+t "the list names them and their owners" refused_text 0 "$(id_of staff.disk) .* disk  *app:staff" key deleted
 t "both return with it" eval 'key undelete "$(id_of staff.disk)" && key undelete disk && names {sales,staff}:finds:disk'
 t "a neighbor takes a deleted key's name" eval 'erase staff.alone && names sales:register:alone'
 t "the key returns beside the neighbor's" eval 'key undelete "$(id_of staff.alone)" --label returned && names {sales,staff}:finds:alone'

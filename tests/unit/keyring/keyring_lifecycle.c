@@ -91,6 +91,11 @@ static void fill(void)
     cr_assert_eq(
         store_txn_put(source.txn, STORE_PURGED_ORDER, rows_key_bytes(&order), bytes_of("", 0)),
         ERR_OK);
+    const struct rows_key by_id =
+        rows_key_pair(bytes_of(purged + ID_SIZE, ID_SIZE), bytes_of(purged, ID_SIZE));
+    cr_assert_eq(
+        store_txn_put(source.txn, STORE_PURGED_IDS, rows_key_bytes(&by_id), bytes_of("", 0)),
+        ERR_OK);
     DO(login_reserve, 1, 6, 1, 1);
     DO(login_resolve, 1, 6, 1, false);
     DO(old_logins_put, 1, 1);
