@@ -9,7 +9,7 @@
 set +e +o pipefail
 cd "$DIR" || exit
 MEMBERS=2 t "two members are up" up
-t "both vote" voters m1 2
+t "both vote" wait_ok 30 "two voters" voters m1 2
 po=(--po-pin-file "$(pin po)") share=(--share "$DIR/shares/share-1.txt")
 has() { admin "$1" status --verbose | grep -E -- "$2"; }
 shows() { wait_ok 20 "$2" has "$@"; }

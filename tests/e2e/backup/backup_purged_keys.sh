@@ -67,14 +67,14 @@ t "it has no receipt" refused_text 1 'the keyring copy has a copy of it' receipt
 t "the copy is assigned" admin m1 keyring assign copy demo-client --po-pin-file "$(pin po)"
 KEYRING=copy t "nor once the copy is in its grace period" eval 'delete_key final && refused_text 1 "has a copy of it" receipt final'
 holders() { key deleted final --json | jq '.purge.members[0] | select(.unknown == null) | .count' | grep .; }
-t "the member can count its backups" wait_ok 10 "the directory's scan" holders
+t "the member can count its backups" retry_ok 10 "the directory's scan" holders
 before=$(holders)
 counts_one_more() { is "$(holders)" $((before + 1)); }
-t "a backup of the copy counts" eval 'admin m1 backup create && wait_ok 10 "the scan" counts_one_more'
+t "a backup of the copy counts" eval 'admin m1 backup create && retry_ok 10 "the scan" counts_one_more'
 KEYRING=copy t "the copy's purge completes the erasure" eval 'purge final && receipt final'
-t "that backup still counts, unlike a later one" eval 'admin m1 backup create && wait_ok 10 "the scan" counts_one_more'
+t "that backup still counts, unlike a later one" eval 'admin m1 backup create && retry_ok 10 "the scan" counts_one_more'
 t "a copy that ends with its keyring counts until then" eval 'restore old.rkbackup --label second --with-destroyed --with-purged &&
-    admin m1 backup create && KEYRING=second destroy_keyring && ((before += 2)) && wait_ok 10 "the scan" counts_one_more &&
+    admin m1 backup create && KEYRING=second destroy_keyring && ((before += 2)) && retry_ok 10 "the scan" counts_one_more &&
     report final ".copies_in == []"'
 t "a restore says that it undoes a purge" refused_text 0 "'final' was purged, and is back" restore old.rkbackup --key final --with-purged
 t "the key has no receipt again" refused_text 1 'was brought back after its purge' receipt final

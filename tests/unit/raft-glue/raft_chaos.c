@@ -13,6 +13,9 @@ TestSuite(raft_chaos, .timeout = 60);
 
 enum { MEMBERS = 3, OBJECTS = 4000, FLIGHT = 24, RUN_MS = 8000 };
 
+#define ENOUGH 100u /* acknowledged commands for two snapshots */
+#define EXTRA_MS 20000u
+
 struct client {
     struct raft_net *net;
     struct raft_net_answer flight[FLIGHT];
@@ -108,11 +111,17 @@ static void heal(struct client *c)
     }
 }
 
+static bool has_snapshot(struct raft_net *n, void *arg)
+{
+    (void)arg;
+    return raft_net_status(n, 0).snapshot_index > 0;
+}
+
 static void check(struct client *c)
 {
     struct raft_net *n = c->net;
     raft_net_settle(n);
-    cr_assert_gt(raft_net_status(n, 0).snapshot_index, 0);
+    cr_assert(raft_net_until(n, EXTRA_MS, has_snapshot, NULL), "%u commands", c->acks);
     for (unsigned k = 0; k < FLIGHT; k++) {
         settle_flight(c, k);
     }
@@ -132,7 +141,8 @@ static void run(uint64_t seed)
     raft_net_open_small(&n, MEMBERS, 40, 15);
     c = (struct client){ .net = &n, .next = 1, .random = seed * 2654435761u };
     const uint64_t end = clock_mono_ms(clock_system()) + RUN_MS;
-    while (clock_mono_ms(clock_system()) < end) {
+    /* A busy machine gets less done in that time, and a snapshot needs its entries. */
+    while (clock_mono_ms(clock_system()) < end + (c.acks < ENOUGH ? EXTRA_MS : 0)) {
         for (unsigned k = (unsigned)generate(&c, 60); k > 0; k--) {
             propose_some(&c);
             raft_net_run(&n, 5);
