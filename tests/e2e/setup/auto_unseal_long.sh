@@ -113,7 +113,7 @@ t "a failing setup keeps it" eval 'refused 4 set_up m1 po && unseals'
 cp default.key "$file.offer"
 t "an offer that the core lacks is ignored" unseals
 mends() { with_systemd breaks auto-unseal "$1" "${@:2}" -- --co-pin-file "$(pin co)"; } # mends PATTERN COMMAND...
-t "a damaged file is noticed" mends "the core does not have the unseal key in" truncate -s 20 "$file"
+t "a damaged file is noticed" mends "is damaged" truncate -s 20 "$file"
 t "a missing file is noticed" mends "has no unseal key" rm "$file"
 t "a stopped service is noticed" mends "is enabled, but does not run" stop_service
 lose_secret() { rm $conf && set_up m1 co && rm /var/lib/credential.secret && run_service; }
