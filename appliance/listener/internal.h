@@ -50,6 +50,7 @@ struct server {
     struct server_share *shares[SERVER_SHARES];
     uint64_t turn;
     unsigned sharing, shared; /* active clients in this iteration and the previous one */
+    unsigned handshakes;      /* steps taken in this iteration */
     struct server_conn *later, *later_last; /* queue deferred to the next iteration */
     unsigned later_count;
     struct server_conn *dirty;
@@ -103,6 +104,8 @@ void server_share_leave(struct server_conn *c);
 const struct server_share *server_share_of(const struct server_conn *c);
 /* Charges one request to the client's quota for this loop iteration. False if none is left. */
 bool server_quota_take(struct server_conn *c);
+/* The same for a step of a handshake. All unauthenticated connections share one quota. */
+bool server_handshake_take(struct server *s);
 void server_defer_input(struct server_conn *c);
 void server_cancel_deferral(struct server_conn *c);
 void server_iteration_begin(struct server *s);

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Fair scheduling: each client may start the same number of requests per loop iteration, however
  * many connections it has. Further requests wait for the next iteration, and reading pauses until
- * then. Loop thread. */
+ * then. Handshakes wait likewise, so that a wave of new clients does not stall the others.
+ * Loop thread. */
 #include "appliance/listener/internal.h"
 
 #include <stdlib.h>
@@ -72,6 +73,11 @@ bool server_quota_take(struct server_conn *c)
     return true;
 }
 
+bool server_handshake_take(struct server *s)
+{
+    return s->handshakes++ < LIMIT_TURN_HANDSHAKES;
+}
+
 /* -- connections deferred to the next loop iteration -- */
 
 static void on_keep_awake(uv_idle_t *idle)
@@ -116,7 +122,7 @@ void server_iteration_begin(struct server *s)
     unsigned count = s->later_count;
     s->turn++;
     s->shared = s->sharing;
-    s->sharing = 0;
+    s->sharing = s->handshakes = 0;
     while (count-- > 0 && s->later != NULL) {
         struct server_conn *c = s->later;
         server_cancel_deferral(c);

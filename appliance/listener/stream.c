@@ -81,9 +81,12 @@ static enum err take_clear(struct server_conn *c)
     return ERR_OK;
 }
 
-static enum err take_cipher(struct server_conn *c, struct bytes chunk)
+static enum err take_cipher(struct server_conn *c)
 {
-    TRY(tls_feed(c->tls, chunk));
+    if (!c->ready && !server_handshake_take(c->server)) {
+        server_defer_input(c);
+        return ERR_OK;
+    }
     if (!c->ready) {
         bool done = false;
         const enum err e = tls_handshake(c->tls, &done);
@@ -131,7 +134,8 @@ static void on_read(uv_stream_t *stream, ssize_t got, const uv_buf_t *buf)
     const struct bytes chunk = bytes_of(buf->base, (size_t)got);
     enum err e;
     if (c->tls != NULL) {
-        e = take_cipher(c, chunk);
+        e = tls_feed(c->tls, chunk);
+        e = e == ERR_OK ? take_cipher(c) : e;
     } else {
         e = take_plain(c, chunk);
     }
@@ -146,7 +150,7 @@ static void on_read(uv_stream_t *stream, ssize_t got, const uv_buf_t *buf)
 
 void server_stream_resume(struct server_conn *c)
 {
-    const enum err e = take_frames(c);
+    const enum err e = c->ready ? take_frames(c) : take_cipher(c);
     if (e != ERR_OK && !c->closing) {
         refuse(c, e);
     }
