@@ -177,6 +177,11 @@ static enum err set_trust(SSL_CTX *ctx, const struct tls_options *o)
             if (o->any_purpose && !o->needs_root) {
                 SSL_CTX_set_cert_verify_callback(ctx, verify_site, NULL);
             }
+            if (!o->any_purpose) {
+                /* Every peer has the cluster's CA, which issues directly. OpenSSL would look it up
+                 * and send it in each handshake, for the peer to parse. */
+                SSL_CTX_set_mode(ctx, SSL_MODE_NO_AUTO_CHAIN);
+            }
             REQUIRE(SSL_CTX_load_verify_file(ctx, o->ca_path) == 1, ERR_CONFIG);
             return ERR_OK;
         case TLS_TRUST_NONE:
