@@ -104,6 +104,40 @@ Test(server, non_tls_bytes_close_the_connection, .timeout = 60)
     cr_expect(is_ended(k));
 }
 
+static unsigned count_answered(const int *fds, unsigned count)
+{
+    unsigned answered = 0;
+    char byte;
+    for (unsigned i = 0; i < count; i++) {
+        answered += recv(fds[i], &byte, 1, MSG_PEEK) >= 0;
+    }
+    return answered;
+}
+
+Test(server, a_wave_of_handshakes_is_spread_over_iterations, .timeout = 60)
+{
+    FIXTURE;
+    enum { WAVE = 16 * LIMIT_TURN_HANDSHAKES };
+    int fds[WAVE];
+    fixture_connect(k, true);
+    fixture_disconnect(k);
+    for (unsigned i = 0; i < WAVE; i++) {
+        fixture_pair(k, k->a.clients->server);
+        send_raw(k, (const uint8_t *)"no ClientHello", 14);
+        fds[i] = k->fd;
+    }
+    k->fd = -1;
+    fixture_spin(k);
+    cr_expect_leq(count_answered(fds, WAVE), 3 * LIMIT_TURN_HANDSHAKES);
+    for (unsigned i = 0; i < WAVE; i++) {
+        fixture_spin(k);
+    }
+    cr_expect_eq(count_answered(fds, WAVE), WAVE);
+    for (unsigned i = 0; i < WAVE; i++) {
+        (void)close(fds[i]);
+    }
+}
+
 Test(server, a_bad_frame_does_not_affect_other_connections, .timeout = 60)
 {
     FIXTURE;

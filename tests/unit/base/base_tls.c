@@ -575,3 +575,16 @@ Test(tls, a_resumed_session_still_identifies_both_peers, .timeout = 20)
     tls_context_close(restarted);
     tls_context_close(silent);
 }
+
+Test(tls, the_root_that_both_sides_have_is_not_sent)
+{
+    struct pair p;
+    BUF_SCOPED leaf = { 0 }, chain = { 0 };
+    open_pair(&p, open_context(false, TLS_TRUST_CA, "ca", "client"),
+              open_context(true, TLS_TRUST_CA, "ca", "server"));
+    cr_assert_eq(run_handshake(&p), ERR_OK);
+    cr_assert_eq(tls_peer_certificate(p.server, &leaf), ERR_OK);
+    cr_assert_eq(tls_peer_chain(p.server, &chain), ERR_OK);
+    cr_expect_eq(chain.size, leaf.size);
+    close_pair(&p);
+}
