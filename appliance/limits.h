@@ -24,8 +24,8 @@
 #define LIMIT_ADMIN_SHARE 8u        /* admin connections per account */
 #define LIMIT_TURN_REQUESTS 512u    /* requests that a listener reads per loop iteration */
 #define LIMIT_TURN_SHARE 64u        /* maximum requests per client and iteration */
-#define LIMIT_TURN_HANDSHAKES 1u    /* steps of TLS handshakes per iteration, each about 1 ms */
 #define LIMIT_TURN_MIN_SHARE 4u     /* minimum share, however many clients there are */
+#define LIMIT_TURN_HANDSHAKE 64u    /* requests that take as long as a step of a handshake */
 #define LIMIT_SEND_QUEUE (4u * 1024u * 1024u)  /* bytes waiting on one connection */
 #define LIMIT_TRANSACTIONS 256u                /* open at one member, each within LIMIT_COMMAND */
 #define LIMIT_TRANSACTION_IDLE_MS 180000u      /* outlasts the slowest key generation */

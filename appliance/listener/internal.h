@@ -49,8 +49,9 @@ struct server {
     struct server_list lists[SERVER_CONNECTION_SLOTS];
     struct server_share *shares[SERVER_SHARES];
     uint64_t turn;
-    unsigned sharing, shared; /* active clients in this iteration and the previous one */
-    unsigned handshakes;      /* steps taken in this iteration */
+    unsigned sharing, shared;  /* active clients in this iteration and the previous one */
+    unsigned requests, served; /* requests started, likewise */
+    unsigned handshakes;       /* steps taken in this iteration */
     struct server_conn *later, *later_last; /* queue deferred to the next iteration */
     unsigned later_count;
     struct server_conn *dirty;

@@ -70,12 +70,14 @@ bool server_quota_take(struct server_conn *c)
         return false;
     }
     share->taken++;
+    s->requests++;
     return true;
 }
 
+/* A busy member has few iterations, and must still admit the clients of one that has failed. */
 bool server_handshake_take(struct server *s)
 {
-    return s->handshakes++ < LIMIT_TURN_HANDSHAKES;
+    return s->handshakes++ <= s->served / LIMIT_TURN_HANDSHAKE;
 }
 
 /* -- connections deferred to the next loop iteration -- */
@@ -122,7 +124,8 @@ void server_iteration_begin(struct server *s)
     unsigned count = s->later_count;
     s->turn++;
     s->shared = s->sharing;
-    s->sharing = s->handshakes = 0;
+    s->served = s->requests;
+    s->sharing = s->requests = s->handshakes = 0;
     while (count-- > 0 && s->later != NULL) {
         struct server_conn *c = s->later;
         server_cancel_deferral(c);

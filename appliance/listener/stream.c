@@ -83,12 +83,12 @@ static enum err take_clear(struct server_conn *c)
 
 static enum err take_cipher(struct server_conn *c)
 {
-    if (!c->ready && !server_handshake_take(c->server)) {
-        server_defer_input(c);
-        return ERR_OK;
-    }
     if (!c->ready) {
         bool done = false;
+        if (!server_handshake_take(c->server)) {
+            server_defer_input(c);
+            return ERR_OK;
+        }
         const enum err e = tls_handshake(c->tls, &done);
         server_stream_dirty(c); /* send the handshake response, or the alert on failure */
         TRY(e);

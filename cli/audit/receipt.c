@@ -5,11 +5,11 @@
 #include <string.h>
 
 #include "admin.pb-c.h"
+#include "cli/ask.h"
 #include "cli/audit/evidence.h"
 #include "cli/audit/names.h"
 #include "cli/audit/uses.h"
 #include "cli/format.h"
-#include "cli/ask.h"
 #include "client/named/record.h"
 #include "proto/status.h"
 

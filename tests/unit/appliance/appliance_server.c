@@ -117,7 +117,7 @@ static unsigned count_answered(const int *fds, unsigned count)
 Test(server, a_wave_of_handshakes_is_spread_over_iterations, .timeout = 60)
 {
     FIXTURE;
-    enum { WAVE = 16 * LIMIT_TURN_HANDSHAKES };
+    enum { WAVE = 16 };
     int fds[WAVE];
     fixture_connect(k, true);
     fixture_disconnect(k);
@@ -128,7 +128,7 @@ Test(server, a_wave_of_handshakes_is_spread_over_iterations, .timeout = 60)
     }
     k->fd = -1;
     fixture_spin(k);
-    cr_expect_leq(count_answered(fds, WAVE), 3 * LIMIT_TURN_HANDSHAKES);
+    cr_expect_leq(count_answered(fds, WAVE), 3, "one step in each iteration");
     for (unsigned i = 0; i < WAVE; i++) {
         fixture_spin(k);
     }
