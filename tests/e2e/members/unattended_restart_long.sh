@@ -63,8 +63,9 @@ way second "$cipher"
 is_replaced() { [[ $(member_field m3 unseal_key) != *"$first"* ]] && grep -q second "$DIR"/unseal-key-*[0-9a-f]; }
 t "another way gets another key" wait_ok 20 "a new key" is_replaced
 second=$(member_field m3 unseal_key)
+keeps_key() { reports "no key is stored for it, but for second" && is "$(member_field m3 unseal_key)" "$second"; }
 export -n RINGKEEP_UNSEAL_CONF && start_unsealer && export RINGKEEP_UNSEAL_CONF
-t "a missing file of ways does not replace the key" eval 'reports "no key is stored for it, but for second" && is "$(member_field m3 unseal_key)" "$second"'
+t "a missing file of ways does not replace the key" keeps_key
 start_unsealer
 rm "$stored"
 each stop_member && each start_member
@@ -79,7 +80,7 @@ head -c 100 "$DIR"/unseal-key-* >"$DIR/elsewhere/$(basename "$DIR"/unseal-key-*)
 t "a damaged file is named" refused_text 1 "is damaged: put back a copy" once "$DIR/elsewhere"
 stop_member m3
 way second "test -e $DIR/reachable || ! touch $DIR/reachable && $cipher"
-once >"$DIR/once.log" 2>&1 &
+once "$DIR" >"$DIR/once.log" 2>&1 &
 waiting=$!
 start_member m3
 wait $waiting
