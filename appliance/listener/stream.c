@@ -81,7 +81,7 @@ static enum err take_clear(struct server_conn *c)
     return ERR_OK;
 }
 
-static enum err take_cipher(struct server_conn *c)
+static enum err advance_tls(struct server_conn *c)
 {
     if (!c->ready) {
         bool done = false;
@@ -101,6 +101,12 @@ static enum err take_cipher(struct server_conn *c)
         return ERR_OK;
     }
     return take_clear(c);
+}
+
+static enum err take_cipher(struct server_conn *c, struct bytes chunk)
+{
+    TRY(tls_feed(c->tls, chunk));
+    return advance_tls(c);
 }
 
 /* Records when a partial frame began to arrive, so that server_sweep can time it out. */
@@ -134,8 +140,7 @@ static void on_read(uv_stream_t *stream, ssize_t got, const uv_buf_t *buf)
     const struct bytes chunk = bytes_of(buf->base, (size_t)got);
     enum err e;
     if (c->tls != NULL) {
-        e = tls_feed(c->tls, chunk);
-        e = e == ERR_OK ? take_cipher(c) : e;
+        e = take_cipher(c, chunk);
     } else {
         e = take_plain(c, chunk);
     }
@@ -150,7 +155,7 @@ static void on_read(uv_stream_t *stream, ssize_t got, const uv_buf_t *buf)
 
 void server_stream_resume(struct server_conn *c)
 {
-    const enum err e = c->ready ? take_frames(c) : take_cipher(c);
+    const enum err e = c->ready ? take_frames(c) : advance_tls(c);
     if (e != ERR_OK && !c->closing) {
         refuse(c, e);
     }

@@ -85,7 +85,8 @@ waiting=$!
 start_member m3
 wait $waiting
 code=$?
-t "--unattended waits for the member, its peers and a way, and exits" eval 'cat "$DIR/once.log" && is $code 0 && member_is m3 authorized'
+has_unsealed() { cat "$DIR/once.log" && is $code 0 && member_is m3 authorized; }
+t "--unattended waits for the member, its peers and a way, and exits" has_unsealed
 t "the others follow" wait_ok 60 "all members" all_authorized
 
 store co
