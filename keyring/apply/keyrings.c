@@ -355,8 +355,9 @@ static enum err sweep_table(struct apply *a,
     struct bytes key, value;
     while (*budget > 0) {
         TRY(store_seek(a->v, table, prefix, bytes_of(NULL, 0), &key, &value));
+        const struct rows_key copy = rows_key_pair(key, bytes_of(NULL, 0)); /* a write moves it */
         TRY(apply_purged_row_swept(a, table, value));
-        TRY(store_txn_delete(a->t, table, key));
+        TRY(store_txn_delete(a->t, table, rows_key_bytes(&copy)));
         (*budget)--;
     }
     return ERR_OK;
