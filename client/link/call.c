@@ -267,7 +267,8 @@ static bool pause_call(struct client_call *call)
     struct ringkeep_client *c = call->client;
     const uint64_t left = time_for_rounds(call);
     const bool gone = c->in_group && group_timeout_ms > 0 && call->kept == ERR_UNREACHABLE;
-    const bool refused = is_lasting(call->kept) && call->pause_ms == MAX_PAUSE_MS;
+    const bool foreign = call->only_tls && c->trust.other_ca; /* no member has a trusted CA */
+    const bool refused = (is_lasting(call->kept) || foreign) && call->pause_ms == MAX_PAUSE_MS;
     const bool revoked = c->current.refused && call->kept == ERR_IDENTITY;
     if (gone || refused || revoked || !call->retryable || left < (uint64_t)2 * MIN_PAUSE_MS) {
         return false;
@@ -343,6 +344,7 @@ void client_call_restore_text(const struct client_call *call)
 static void keep_error(struct client_call *call, enum err e)
 {
     call->unanswered = call->unanswered || is_transport(e);
+    call->only_tls = call->only_tls && e == ERR_TLS;
     if (e == ERR_BEHIND || (call->kept == ERR_IDENTITY && call->client->current.refused)) {
         return;
     }
@@ -526,6 +528,7 @@ void client_call_begin(struct client_call *call,
     call->packed = call->retryable = call->epoch_changed = call->lost = call->outcome_unknown =
         false;
     call->kept = ERR_UNREACHABLE;
+    call->only_tls = true;
     if (r->request_ms == 0) {
         r->request_ms = call_ms;
     }

@@ -120,6 +120,7 @@ struct client_call {
     char *kept_text;      /* optional buffer of CLIENT_KEPT_TEXT bytes for that error's text */
     bool kept_cause;      /* kept_text states the cause, not only advice */
     bool unanswered;      /* a member was unreachable or timed out */
+    bool only_tls;        /* every failure so far was ERR_TLS */
     uint64_t retry_at_ms; /* when the next round starts */
     unsigned pause_ms, failed;
     unsigned redials;        /* reconnections through a load balancer in this round */

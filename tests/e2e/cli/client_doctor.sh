@@ -77,6 +77,8 @@ t "the doctor reports a wrong cluster id" reports 4 'another cluster|does not ma
 fresh
 openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -keyout "$sick/other.key" -out "$sick/ca.crt" -subj /CN=other -days 900 2>/dev/null
 t "the doctor reports a CA that is not the cluster's" reports 3 'ca.crt does not belong to this cluster'
+t "a call does not spend its 20 s on members of another CA" refused_text 3 'unknown CA' \
+    timeout 15 "$BUILD/ringkeep" --config "$sick/ringkeep.conf" key list demo --pin-file "$(pin demo)"
 fresh
 sed -i 's/^member = .*/member = 127.0.0.1:9/; 0,/127.0.0.1:9/!{/127.0.0.1:9/d}' "$sick/ringkeep.conf"
 t "the doctor reports an unreachable member address" reports 3 'none of 1 can be used'
