@@ -32,8 +32,8 @@ static void finish(struct admin_request *r, enum err e)
         return;
     }
     (void)snprintf(text, sizeof text,
-                   "the %s login to the keyring failed: %s; nothing was changed; see ringkeep role "
-                   "list",
+                   "the %s login to the keyring failed: %s; nothing was changed; see ringkeep "
+                   "keyring roles",
                    names[l->role], err_text(e));
     admin_fail(r, e,
                l->change && l->password_ok

@@ -21,7 +21,7 @@ for d in A B C D; do t "domain $d is generated" client domain create --out $d; d
 policies=({private,secret}_cloning=1 private_masking=1)
 t "the source keyring is created" new_keyring ab "${policies[@]}"
 t "the KRSO alone cannot add a domain" refused 4 add_domain ab "$DIR/A" demo demo
-t "the CO alone cannot add a domain" refused_text 4 'KRSO login to the keyring failed' add_domain ab "$DIR/A" co co
+t "the CO alone cannot add a domain" refused_text 4 'KRSO login to the keyring failed.*see ringkeep keyring roles' add_domain ab "$DIR/A" co co
 sealed=$(admin m1 seal domain add ab A --secret-pin-file A --co-pin-file "$(pin co)" --password-pin-file "$(pin demo)")
 t "the REST request has three envelopes and the domain's id" is "$(json 'len(d["logins"]), len(d["domain_id"])' <<<"$sealed")" "(3, 32)"
 t "the CO and the KRSO together add a domain" add_domain ab "$DIR/A"
