@@ -20,6 +20,7 @@
 #include "proto/envelope_purpose.h"
 #include "proto/password.h"
 #include "proto/policy.h"
+#include "proto/version.h"
 
 /* -- login and change ----------------------------------------------------------------- */
 
@@ -39,6 +40,7 @@ struct attempt {
     const uint8_t *ts;    /* that login's secret, or NULL */
     bool spare;           /* a spare challenge is allowed; afterwards, one was used */
     bool may_relogin;     /* the reply allows the client to keep the password */
+    struct client_rotation repeated, accepted;
 };
 
 /* The secrets and buffers of one password exchange, grouped so that they are wiped together. */
@@ -114,6 +116,9 @@ static enum err install_ticket(struct ringkeep_client *c,
     /* A repetition must not undo a logout that another thread has made meanwhile. */
     REQUIRE(a->repeats == 0 || a->repeats == k->login.relogin.id, ERR_LOGIN_REQUIRED);
     TRY(client_relogin_accept(c, k, a->may_relogin));
+    if (k->login.relogin.password.size > 0) {
+        k->login.relogin.rotation = a->accepted;
+    }
     const struct buf old = k->login.ticket;
     k->login.ticket = *ticket;
     *ticket = old;
@@ -181,6 +186,7 @@ static enum err take_reply(struct client_call *call,
         return ERR_OK;
     }
     a->may_relogin = reply->may_relogin;
+    a->accepted = (struct client_rotation){ reply->has_rotation, reply->rotation };
     return keep_ticket(call->client, a, wire_bytes(reply->ticket), s->pin.ts);
 }
 
@@ -207,6 +213,8 @@ static enum err exchange_password(struct client_call *call, struct attempt *a)
     m.has_min_index = m.min_index != 0;
     m.has_end_sessions = a->change && a->end_sessions;
     m.end_sessions = m.has_end_sessions;
+    m.has_rotation = a->repeated.known && call->first.conn->minor >= MINOR_OF_ROTATIONS;
+    m.rotation = a->repeated.count;
     /* An STC session needs a handshake that includes the ticket. */
     m.has_open = m.open = !a->change && !call->client->config.stc;
     const unsigned frame = a->change ? FRAME_PASSWORD : FRAME_LOGIN;
@@ -257,7 +265,8 @@ static enum err log_in_again(struct ringkeep_client *c, const struct client_pres
                          .role = p->role,
                          .password = secret_bytes(&p->password),
                          .repeats = p->id,
-                         .ts = p->ts.data };
+                         .ts = p->ts.data,
+                         .repeated = p->rotation };
     GROUP_TIMEOUT(LIMIT_REQUEST_MS); /* a password check takes longer than a signature */
     return run_login(c, &a, p->timeout_ms);
 }

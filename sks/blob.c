@@ -180,6 +180,14 @@ bool blob_rotations_exist(const struct blob_rotations *r)
     return r->old != 0 || !bytes_all_zero(bytes_of(r->count, sizeof r->count));
 }
 
+enum err blob_rotation_check(uint16_t current, bool has_old, uint16_t count)
+{
+    const uint16_t behind = (uint16_t)(current - count);
+    REQUIRE(behind <= INT16_MAX, ERR_TICKET_LATE);
+    REQUIRE(behind == 0 || (behind == 1 && has_old), ERR_TICKET_EXPIRED);
+    return ERR_OK;
+}
+
 enum err blob_record_parse(struct bytes record, unsigned kind, struct blob_record_header *out)
 {
     struct blob_record_header h;

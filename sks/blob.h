@@ -91,6 +91,9 @@ struct blob_rotations {
     uint16_t count[BLOB_ROLES]; /* the current password's rotation; it wraps around */
 };
 bool blob_rotations_exist(const struct blob_rotations *r);
+/* Checks the password of rotation `count`, given the role's current rotation and whether its old
+ * password works. ERR_TICKET_EXPIRED: it was ended. ERR_TICKET_LATE: it is newer than those. */
+enum err blob_rotation_check(uint16_t current, bool has_old, uint16_t count) MUST_USE;
 struct blob_record_header {
     uint8_t kind;   /* the kind that the caller requested */
     bool has_annex; /* format BLOB_FORMAT_ANNEX */

@@ -64,10 +64,7 @@ struct blob_rotations rotation_summary(const struct record *r)
 
 enum err rotation_check(const struct record *r, unsigned role, uint16_t count)
 {
-    const uint16_t behind = (uint16_t)(rotation_count(r, role) - count);
-    REQUIRE(behind <= INT16_MAX, ERR_TICKET_LATE);
-    REQUIRE(behind == 0 || (behind == 1 && has_old(r, role)), ERR_TICKET_EXPIRED);
-    return ERR_OK;
+    return blob_rotation_check(rotation_count(r, role), has_old(r, role), count);
 }
 
 enum err rotation_advance(struct record *r, const struct record_row *next, bool overlaps)

@@ -15,8 +15,7 @@ uint16_t rotation_count(const struct record *r, unsigned role);
 /* Gets the row of the role's old password, if that still works. */
 bool rotation_old_row(const struct record *r, unsigned role, struct record_row *out);
 struct blob_rotations rotation_summary(const struct record *r);
-/* Checks a ticket's count. ERR_TICKET_EXPIRED: its password was ended. ERR_TICKET_LATE: it is newer
- * than the record. */
+/* Checks a ticket's count with blob_rotation_check. */
 enum err rotation_check(const struct record *r, unsigned role, uint16_t count) MUST_USE;
 /* Replaces an existing role's row, and counts a rotation. With `overlaps`, the replaced row becomes
  * the old password. ERR_FULL: the annex has no space. */

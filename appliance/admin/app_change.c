@@ -219,10 +219,9 @@ static void revoke_previous(struct admin_request *r)
     if (g->login.put_index == 0) {
         admin_text(r, "warning", "there was no old password to end");
     } else {
-        admin_text(
-            r, "warning",
-            "idle processes cannot be detected; any that still holds the old password now "
-            "spends a login attempt, which can delay all logins, and fails until it is restarted");
+        admin_text(r, "warning",
+                   "idle processes cannot be detected; any that still holds the old password now "
+                   "fails until it is restarted");
     }
     if (!query_previous_works(view, client)) {
         admin_done(r);

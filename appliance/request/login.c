@@ -34,6 +34,7 @@
 #include "appliance/rollover/rollover.h"
 #include "keyring/limits.h"
 #include "keyring/store/deleted.h"
+#include "keyring/store/passwords.h"
 #include "keyring/store/query.h"
 #include "proto/envelope.h"
 #include "sks/blob.h"
@@ -114,6 +115,8 @@ static void succeed(struct request *r, enum err opened, const struct core_reply 
     } else {
         reply.has_may_relogin = 1;
         reply.may_relogin = op->may_relogin;
+        reply.has_rotation = 1;
+        reply.rotation = op->exemption.last.rotation;
         reply.has_ticket = 1;
         reply.ticket = wire_data(buf_bytes(&op->ticket));
     }
@@ -409,6 +412,19 @@ static void on_compared(struct request *r, enum err e, const struct core_reply *
     }
 }
 
+/* Whether the client says that it repeats a password which a rotation has ended. The refusal is the
+ * same for every password, so it answers no guess. */
+static bool repeats_ended(const Ringkeep__Login *m, const Ringkeep__KeyringRow *keyring)
+{
+    if (!m->has_rotation) {
+        return false;
+    }
+    const struct blob_rotations now = passwords_rotations(keyring);
+    const unsigned i = m->role - ROLE_KRSO;
+    return blob_rotation_check(now.count[i], (now.old >> i & 1) != 0, (uint16_t)m->rotation) ==
+           ERR_TICKET_EXPIRED;
+}
+
 /* Reads the record after the reservation is visible, so an outdated password is never compared. */
 static enum err compare(struct request *r, const struct store_view *view)
 {
@@ -419,6 +435,7 @@ static enum err compare(struct request *r, const struct store_view *view)
     struct core_request q = { .command = op->change ? CORE_PASSWORD : CORE_LOGIN,
                               .number = op->turn.role };
     TRY(query_keyring(view, op->turn.keyring_id, &keyring));
+    REQUIRE(!repeats_ended(m, keyring), ERR_PIN_INCORRECT);
     TRY(exemption_read(&op->exemption, view, keyring, &op->reserved));
     q.number |= op->exemption.flags;
     if (op->change) {

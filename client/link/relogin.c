@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* One call logs in for all that wait, so an outdated password costs a process one attempt. */
+/* One call logs in for all that wait, so an outdated password costs a process at most one attempt.
+ */
 #include "client/link/relogin.h"
 
 #include "base/clock.h"
@@ -45,6 +46,7 @@ static enum err store(struct secret *kept, struct bytes password)
 
 void client_relogin_keep(struct client_relogin *r, struct bytes password)
 {
+    r->rotation.known = false;
     if (r->machine.source != SOURCE_NONE && r->machine.source != SOURCE_FILE &&
         store(&r->password, password) != ERR_OK) {
         r->machine.source = SOURCE_NONE;
@@ -116,9 +118,12 @@ static enum err attempt(struct ringkeep_client *c, struct client_keyring *k, uin
     struct client_relogin *r = &k->login.relogin;
     const struct client_relogin before = *r;
     uint64_t wrong_at = r->wrong_at;
-    __attribute__((cleanup(presentation_drop))) struct client_presentation p = {
-        .keyring = k, .id = r->id, .timeout_ms = timeout_ms, .role = k->login.role
-    };
+    __attribute__((
+        cleanup(presentation_drop))) struct client_presentation p = { .keyring = k,
+                                                                      .id = r->id,
+                                                                      .timeout_ms = timeout_ms,
+                                                                      .role = k->login.role,
+                                                                      .rotation = r->rotation };
     if (r->password.size > 0) {
         TRY(secret_copy(&p.password, secret_bytes(&r->password)));
     }
@@ -130,6 +135,7 @@ static enum err attempt(struct ringkeep_client *c, struct client_keyring *k, uin
     client_lock(c);
     if (e == ERR_PIN_INCORRECT && r->id == p.id && wrong_at != 0) {
         r->wrong_at = wrong_at;
+        r->rotation.known = false; /* an HA group's keyring may get this password again */
         if (r->machine.source == SOURCE_FILE) {
             secret_drop(&r->password);
             r->password = secret_take(&p.password);

@@ -33,12 +33,19 @@ struct client_source {
     void *arg;
 };
 
+/* Which of a role's passwords a core has accepted (Login.rotation). */
+struct client_rotation {
+    bool known;
+    uint32_t count;
+};
+
 /* One automatic login. */
 struct client_presentation {
     struct client_keyring *keyring;
     uint64_t id, timeout_ms; /* a timeout of 0 selects the default */
     unsigned role;
     struct secret password, ts; /* ts is empty unless a core has accepted this login before */
+    struct client_rotation rotation;
 };
 
 /* The part of a login that allows repeating it. */
@@ -48,12 +55,13 @@ struct client_relogin {
     uint64_t id; /* becomes the login's serial once a core accepts it */
     /* Sends the password, without the lock. Calls client_relogin_accept if that succeeds. */
     enum err (*run)(struct ringkeep_client *c, const struct client_presentation *p);
-    struct secret password; /* the kept one, or a file's wrong one */
-    uint64_t wrong_at;      /* 1 + the version at which that password was wrong, or 0 */
-    uint64_t count;         /* accepted attempts */
-    uint64_t failures;      /* failed attempts whose result holds for the calls that waited */
-    enum err error;         /* of the last attempt */
-    bool refused;           /* the last verdict was a refusal */
+    struct secret password;          /* the kept one, or a file's wrong one */
+    uint64_t wrong_at;               /* 1 + the version at which that password was wrong, or 0 */
+    struct client_rotation rotation; /* of the kept password */
+    uint64_t count;                  /* accepted attempts */
+    uint64_t failures; /* failed attempts whose result holds for the calls that waited */
+    enum err error;    /* of the last attempt */
+    bool refused;      /* the last verdict was a refusal */
 };
 
 /* What a call knows of the login that it last used. */

@@ -8,9 +8,12 @@
 MEMBERS=1 t "a member is up" up
 for name in second third fourth; do new_pin "$name.pin"; done
 neighbors=(n1 n2 n3 n4 n5 n6)
-t "clients are registered" register web stale "${neighbors[@]}"
+t "clients are registered" register web stale steady "${neighbors[@]}"
 t "a replica logs in" log_in stale demo
 stay old web demo
+sed -i 's/^\[client\]$/&\nrelogin = yes/' "$DIR/steady/ringkeep.conf"
+stay repeats steady demo
+no_failed_login() { prints_no 'a login failed|is blocked' as stale second client doctor; }
 
 t "app rotate refuses another role's password" refused_text 4 'the login to the keyring failed' step rotate po second
 t "app end-old refuses another role's password" refused 4 step end-old po
@@ -29,8 +32,12 @@ t "the new password logs in" each log_in second "${neighbors[@]}"
 t "that client is no longer listed" old_use_is n1 ''
 stay new web second
 t "an old login is listed beside a new one of the same client" wait_ok 20 "the report" old_use_is web 'open login'
-for round in ends "can be ended again"; do t "the old password $round" step end-old second; done
+t "the old password ends" step end-old second
 t "its login ends" is_logged_out old
+t "a process that repeats the ended password is refused" is_logged_out repeats
+t "repeating an ended password spends no attempt" no_failed_login
+leave repeats
+t "the old password can be ended again" step end-old second
 t "the new one's login stays" keeps_signing new
 t "status no longer warns" is "$(warnings)" 0
 leave old
@@ -38,6 +45,7 @@ stay other client second
 
 t "delays begin with the first failure" as client second policy set --keyring demo --policy max_failed=1
 t "each exempt neighbor has one wrong password checked" each is_wrong demo "${neighbors[@]}"
+t "the doctor reports these failures" refused 1 no_failed_login
 t "their exemptions have ended" each is_delayed second n1 n6
 t "the ended password exempts nobody" is_delayed stale demo
 t "the client with the right password logs in" log_in web second
