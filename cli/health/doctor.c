@@ -20,8 +20,10 @@
 #include "base/file.h"
 #include "base/os/command.h"
 #include "base/os/os.h"
+#include "base/os/shared.h"
 #include "base/syserr.h"
 #include "client/base/limits.h"
+#include "client/link/agent.h"
 #include "client/link/pins.h"
 #include "client/link/internal.h"
 #include "client/login.h"
@@ -472,10 +474,30 @@ static void show_text(struct cli *s, const void *arg)
 
 /* Checks one cluster's files and members. Returns false if the configuration is invalid, which ends
  * the checks. */
+static void check_agent(struct doctor *d)
+{
+    char path[CLIENT_PATH];
+    if (!d->config.agent || client_agent_socket(&d->config, path) != ERR_OK) {
+        return;
+    }
+    int socket = os_shared_connect(path);
+    if (socket < 0) {
+        doctor_add_finding(d, ERR_OK,
+                           DOCTOR_WARN("agent", "agent", "start it: ringkeep agent", NULL),
+                           "none listens at %s, so each process calls the members itself", path);
+        return;
+    }
+    os_socket_close(&socket);
+    doctor_add_finding(d, ERR_OK, DOCTOR_OK("agent", "agent"), "listens at %s", path);
+}
+
 static bool check_cluster(struct doctor *d, const char *path)
 {
     const enum err e = check_configuration(d, path);
     if (e == ERR_OK && check_files(d)) {
+        if (d->cluster == 0) {
+            check_agent(d);
+        }
         d->served[d->cluster] = doctor_members(d);
     }
     tls_context_close(d->tls);

@@ -305,10 +305,7 @@ bool doctor_members(struct doctor *d)
     advise_on_unlisted(v);
     const bool served = v->served > 0;
     if (v->reached == 0) {
-        doctor_add_finding(d, ERR_UNREACHABLE,
-                           DOCTOR_FAIL("members", "members",
-                                       "start one, or correct the addresses in the configuration",
-                                       NULL),
+        doctor_add_finding(d, ERR_UNREACHABLE, DOCTOR_FAIL("members", "members", "see above", NULL),
                            "none of %zu can be used", v->count);
     } else if (!served) {
         doctor_add_finding(d, ERR_SEALED, DOCTOR_FAIL("members", "members", "see above", NULL),
