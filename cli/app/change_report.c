@@ -46,11 +46,12 @@ static void print_sharing(const struct change *c, const char *names)
     FILE *out = c->app.s->out;
     (void)snprintf(text, sizeof text, "%s", names);
     output_clean(text);
-    (void)fprintf(
-        out, "shared with  %s\n\n# %s Run this for each, and restart it:\nringkeep app rotate NAME",
-        text,
-        c->kind == CHANGE_REPLACE ? "These have lost the password too."
-                                  : "These need the new password too.");
+    (void)fprintf(out,
+                  "shared with  %s\n\n# %s Run this for each that lacks the new one, and restart "
+                  "it:\nringkeep app rotate NAME",
+                  text,
+                  c->kind == CHANGE_REPLACE ? "These have lost the password too."
+                                            : "These use the same password.");
     put_option(out, "new-pin-file", c->app.pin_file);
     put_option(out, "keyring", c->app.s->options.keyring);
     put_option(out, "role", c->app.s->options.role);
