@@ -445,7 +445,8 @@ enum err client_login_with(struct ringkeep_client *c,
     struct attempt a = { .keyring_id = keyring_id,
                          .role = with->role,
                          .password = with->password,
-                         .source = with->source };
+                         .source = with->source,
+                         .repeated = with->rotation };
     REQUIRE(size_ok(with->password.size), ERR_PIN_LENGTH);
     return run_login(c, &a, 0);
 }
@@ -465,6 +466,7 @@ enum err client_login_defer(struct ringkeep_client *c,
     if (k != NULL) {
         begin_login(c, &k->login, &a);
         k->login.relogin.wrong_at = with->wrong_at;
+        k->login.relogin.rotation = with->rotation;
         (void)client_relogin_event(c, &k->login, ON_DEFERRAL);
         pending = k->login.relogin.machine.state == LOGIN_PENDING;
     }
@@ -487,18 +489,32 @@ enum err client_login_complete(struct ringkeep_client *c, const uint8_t keyring_
     return e;
 }
 
+enum err client_login_to(struct ringkeep_client *c,
+                         const uint8_t keyring_id[ID_SIZE],
+                         const struct client_credentials *with)
+{
+    RETURN_IF_VIRTUAL(c, keyring_id, VIRTUAL_LOGIN, .login = with);
+    return client_login_with(client_route(c, keyring_id), keyring_id, with);
+}
+
+struct client_credentials client_credentials_of(const struct ringkeep_client *c,
+                                                unsigned role,
+                                                struct bytes password)
+{
+    return (struct client_credentials){ .role = role,
+                                        .password = password,
+                                        .source.kind =
+                                            c->config.relogin ? SOURCE_KEPT : SOURCE_NONE };
+}
+
 int ringkeep_login(struct ringkeep_client *c,
                    const uint8_t keyring_id[16],
                    unsigned role,
                    const void *password,
                    size_t size)
 {
-    const struct client_credentials with = { .role = role,
-                                             .password = bytes_of(password, size),
-                                             .source.kind =
-                                                 c->config.relogin ? SOURCE_KEPT : SOURCE_NONE };
-    RETURN_IF_VIRTUAL(c, keyring_id, VIRTUAL_LOGIN, .login = &with);
-    return (int)client_login_with(client_route(c, keyring_id), keyring_id, &with);
+    const struct client_credentials with = client_credentials_of(c, role, bytes_of(password, size));
+    return (int)client_login_to(c, keyring_id, &with);
 }
 
 /* After a password change, replaces the kept password, or erases it if the logins are to end. */
@@ -536,6 +552,7 @@ struct client_login_status client_login_status(struct ringkeep_client *c,
         }
         status.role = login->serial == 0 ? 0 : login->role;
         status.round = login->relogin.count;
+        status.rotation = login->relogin.rotation;
         status.has_ticket = login->ticket.size > 0;
         status.has_source = login->relogin.machine.source != SOURCE_NONE;
         status.refused = login->relogin.refused;

@@ -63,9 +63,18 @@ struct client_credentials {
     unsigned role;
     struct bytes password; /* empty for SOURCE_FILE */
     struct client_source source;
-    uint64_t wrong_at; /* for a deferral: see struct client_relogin */
+    uint64_t wrong_at;               /* for a deferral: see struct client_relogin */
+    struct client_rotation rotation; /* if a core has accepted this password before */
 };
-/* ringkeep_login at a real keyring of this cluster, with a choice of the password source. */
+/* An application's password, which is kept if the configuration says so. */
+struct client_credentials client_credentials_of(const struct ringkeep_client *c,
+                                                unsigned role,
+                                                struct bytes password);
+/* ringkeep_login with such credentials. */
+enum err client_login_to(struct ringkeep_client *c,
+                         const uint8_t keyring_id[ID_SIZE],
+                         const struct client_credentials *with) MUST_USE;
+/* client_login_to at a real keyring of this cluster. */
 enum err client_login_with(struct ringkeep_client *c,
                            const uint8_t keyring_id[ID_SIZE],
                            const struct client_credentials *with) MUST_USE;
@@ -79,6 +88,7 @@ enum err client_login_complete(struct ringkeep_client *c,
 struct client_login_status {
     unsigned role;  /* 0 until a core has accepted the login, and once it cannot be repeated */
     uint64_t round; /* rises when the login is repeated; 0 for an HA group */
+    struct client_rotation rotation; /* of the kept password; unknown for an HA group */
     bool has_ticket;
     bool has_source; /* in an HA group: at every keyring that has a ticket */
     bool refused;

@@ -412,17 +412,20 @@ static void on_compared(struct request *r, enum err e, const struct core_reply *
     }
 }
 
-/* Whether the client says that it repeats a password which a rotation has ended. The refusal is the
- * same for every password, so it answers no guess. */
-static bool repeats_ended(const Ringkeep__Login *m, const Ringkeep__KeyringRow *keyring)
+/* Whether to refuse a repeated password that a rotation or a restore has ended, so that outdated
+ * processes cannot fill the counter. The refusal is the same for every password, and so answers no
+ * guess. The role may have been given that password again, so it is compared until a failure. */
+static bool spares_attempt(const Ringkeep__Login *m,
+                           const struct login_op *op,
+                           const Ringkeep__KeyringRow *keyring)
 {
-    if (!m->has_rotation) {
+    if (!m->has_rotation || (keyring->delay && !op->exemption.has_failures)) {
         return false;
     }
     const struct blob_rotations now = passwords_rotations(keyring);
     const unsigned i = m->role - ROLE_KRSO;
-    return blob_rotation_check(now.count[i], (now.old >> i & 1) != 0, (uint16_t)m->rotation) ==
-           ERR_TICKET_EXPIRED;
+    return blob_rotation_check(now.count[i], (now.old >> i & 1) != 0, (uint16_t)m->rotation) !=
+           ERR_OK;
 }
 
 /* Reads the record after the reservation is visible, so an outdated password is never compared. */
@@ -435,8 +438,8 @@ static enum err compare(struct request *r, const struct store_view *view)
     struct core_request q = { .command = op->change ? CORE_PASSWORD : CORE_LOGIN,
                               .number = op->turn.role };
     TRY(query_keyring(view, op->turn.keyring_id, &keyring));
-    REQUIRE(!repeats_ended(m, keyring), ERR_PIN_INCORRECT);
     TRY(exemption_read(&op->exemption, view, keyring, &op->reserved));
+    REQUIRE(!spares_attempt(m, op, keyring), ERR_PIN_INCORRECT);
     q.number |= op->exemption.flags;
     if (op->change) {
         if (m->end_sessions) {

@@ -14,6 +14,7 @@
 struct accepted {
     uint8_t keyring_id[ID_SIZE], salt[ID_SIZE];
     unsigned role;
+    struct client_rotation rotation;
     struct secret hash;
     struct accepted *next;
 };
@@ -47,7 +48,9 @@ static enum err hash_of(const struct accepted *a, struct bytes password, struct 
     return ERR_OK;
 }
 
-void p11_deferred_allow(const struct p11_slot *slot, unsigned role, struct bytes password)
+void p11_deferred_allow(const struct p11_slot *slot,
+                        const struct client_credentials *with,
+                        struct client_rotation rotation)
 {
     drop(find(slot));
     struct accepted *a = calloc(1, sizeof(*a));
@@ -56,21 +59,26 @@ void p11_deferred_allow(const struct p11_slot *slot, unsigned role, struct bytes
     }
     memcpy(a->keyring_id, slot->info.keyring_id, ID_SIZE);
     random_fill(random_system(), a->salt, ID_SIZE);
-    a->role = role;
+    a->role = with->role;
+    a->rotation = rotation;
     a->next = all;
     all = a;
-    if (hash_of(a, password, &a->hash) != ERR_OK) {
+    if (hash_of(a, with->password, &a->hash) != ERR_OK) {
         drop(&all);
     }
 }
 
-bool p11_deferred_is_allowed(const struct p11_slot *slot, unsigned role, struct bytes password)
+bool p11_deferred_recognize(const struct p11_slot *slot, struct client_credentials *with)
 {
     SECRET_SCOPED hash = { 0 };
     const struct accepted *a = *find(slot);
-    return p11_client()->config.relogin && a != NULL && a->role == role &&
-           hash_of(a, password, &hash) == ERR_OK &&
-           secret_equal(secret_bytes(&hash), secret_bytes(&a->hash));
+    const bool same = p11_client()->config.relogin && a != NULL && a->role == with->role &&
+                      hash_of(a, with->password, &hash) == ERR_OK &&
+                      secret_equal(secret_bytes(&hash), secret_bytes(&a->hash));
+    if (same) {
+        with->rotation = a->rotation;
+    }
+    return same;
 }
 
 void p11_deferred_forget(struct p11_slot *slot)

@@ -5,12 +5,16 @@
 #ifndef RINGKEEP_CLIENT_PKCS11_DEFERRED_H
 #define RINGKEEP_CLIENT_PKCS11_DEFERRED_H
 
+#include "client/login.h"
 #include "client/pkcs11/p11.h"
 
 /* Lets forked children recognize a password that a core has accepted. */
-void p11_deferred_allow(const struct p11_slot *slot, unsigned role, struct bytes password);
-/* Whether this is that password, so that the library may take it as a pending login. */
-bool p11_deferred_is_allowed(const struct p11_slot *slot, unsigned role, struct bytes password);
+void p11_deferred_allow(const struct p11_slot *slot,
+                        const struct client_credentials *with,
+                        struct client_rotation rotation);
+/* Whether this is that password, so that the library may take it as a pending login. If so, sets
+ * with->rotation. */
+bool p11_deferred_recognize(const struct p11_slot *slot, struct client_credentials *with);
 /* Undoes p11_deferred_allow, and clears slot->deferred. */
 void p11_deferred_forget(struct p11_slot *slot);
 /* Restores the memory locks, which a child does not inherit. */

@@ -239,40 +239,37 @@ static void login_end(struct p11_session *s, unsigned role, bool done, bool defe
 }
 
 /* Notes the cluster's verdict on a password, for forked children. */
-static void note_password(struct p11_slot *slot, unsigned role, struct bytes pin, int e)
+static void note_password(struct p11_slot *slot, const struct client_credentials *with, int e)
 {
-    const bool repeatable = e == 0 && p11_client()->config.relogin &&
-                            client_login_status(p11_client(), slot->info.keyring_id).has_source;
+    struct client_login_status status = { 0 };
+    if (e == 0 && p11_client()->config.relogin) {
+        status = client_login_status(p11_client(), slot->info.keyring_id);
+    }
     p11_lock();
     p11_issuers_drop(slot);
-    if (repeatable) {
-        p11_deferred_allow(slot, role, pin);
+    if (status.has_source) {
+        p11_deferred_allow(slot, with, status.rotation);
     } else if (!is_undecided(e)) {
         p11_deferred_forget(slot);
     }
     p11_unlock();
 }
 
-static int check_password(struct p11_slot *slot, unsigned role, struct bytes pin)
+static int check_password(struct p11_slot *slot, unsigned role, struct bytes pin, bool *deferred)
 {
-    const int e = p11_reuse_login(slot, role, pin);
-    note_password(slot, role, pin, e);
-    return e;
-}
-
-static bool defer(struct p11_slot *slot, unsigned role, struct bytes pin, int error)
-{
-    const struct client_credentials with = { .role = role,
-                                             .password = pin,
-                                             .source.kind = SOURCE_KEPT };
+    struct client_credentials with = client_credentials_of(p11_client(), role, pin);
     p11_lock();
-    const bool allowed = is_undecided(error) && p11_deferred_is_allowed(slot, role, pin);
+    const bool accepted_before = p11_deferred_recognize(slot, &with);
     p11_unlock();
-    if (!allowed || client_login_defer(p11_client(), slot->info.keyring_id, &with) != ERR_OK) {
-        return false;
+    const int e = p11_reuse_login(slot, &with);
+    note_password(slot, &with, e);
+    *deferred = accepted_before && is_undecided(e) &&
+                client_login_defer(p11_client(), slot->info.keyring_id, &with) == ERR_OK;
+    if (*deferred) {
+        client_debug("the login is deferred: %s", err_text((enum err)e));
+        return 0;
     }
-    client_debug("the login is deferred: %s", err_text((enum err)error));
-    return true;
+    return e;
 }
 
 CK_RV p11_login_complete(struct p11_session *s)
@@ -301,11 +298,8 @@ static CK_RV login(struct p11_session *s, unsigned role, const void *pin, CK_ULO
         }
         return CKR_PIN_INCORRECT;
     }
-    int e = check_password(s->slot, role, bytes_of(pin, size));
-    const bool deferred = defer(s->slot, role, bytes_of(pin, size), e);
-    if (deferred) {
-        e = 0;
-    }
+    bool deferred = false;
+    const int e = check_password(s->slot, role, bytes_of(pin, size), &deferred);
     login_end(s, role, e == 0, deferred);
     if (e == (int)ERR_NOTFOUND) {
         return CKR_USER_PIN_NOT_INITIALIZED;
@@ -417,7 +411,8 @@ static CK_RV set_pin(struct p11_session *s, struct bytes before, struct bytes af
     const int e = ringkeep_change_password(p11_client(), s->slot->info.keyring_id, role,
                                            before.data, before.size, after.data, after.size, 0);
     if (e == 0) {
-        note_password(s->slot, role, after, e);
+        const struct client_credentials with = client_credentials_of(p11_client(), role, after);
+        note_password(s->slot, &with, e);
     }
     switch (e) {
         case ERR_REFUSED:

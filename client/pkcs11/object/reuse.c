@@ -69,13 +69,13 @@ static void confirm_by_login(struct p11_reuse *r, const uint8_t keyring_id[ID_SI
     client_unlock(r->cluster);
 }
 
-int p11_reuse_login(struct p11_slot *slot, unsigned role, struct bytes pin)
+int p11_reuse_login(struct p11_slot *slot, const struct client_credentials *with)
 {
     struct p11_reuse *r = &slot->reuse;
-    const int e = ringkeep_login(p11_client(), slot->info.keyring_id, role, pin.data, pin.size);
+    const int e = (int)client_login_to(p11_client(), slot->info.keyring_id, with);
     p11_lock();
     r->confirmed_ms = 0;
-    if (e != 0 || role != r->role) {
+    if (e != 0 || with->role != r->role) {
         p11_reuse_drop(slot);
     } else if (r->cluster != NULL) {
         confirm_by_login(r, slot->info.keyring_id);

@@ -6,6 +6,7 @@
 #ifndef RINGKEEP_CLIENT_PKCS11_OBJECT_REUSE_H
 #define RINGKEEP_CLIENT_PKCS11_OBJECT_REUSE_H
 
+#include "client/login.h"
 #include "client/pkcs11/p11.h"
 
 #define P11_REUSE_MS 10u /* a search this soon after a reply may be answered locally */
@@ -13,7 +14,7 @@
 /* Without the lock: asks the cluster, and returns true if the keyring is not strict. */
 bool p11_reuse_allowed(const struct p11_slot *slot);
 /* Without the lock: these work like ringkeep_login and ringkeep_look_up. */
-int p11_reuse_login(struct p11_slot *slot, unsigned role, struct bytes pin);
+int p11_reuse_login(struct p11_slot *slot, const struct client_credentials *with);
 int p11_reuse_look_up(struct p11_slot *slot,
                       const struct ringkeep_filter *filter,
                       struct client_catalogue **found);

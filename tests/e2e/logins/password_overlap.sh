@@ -13,7 +13,11 @@ t "a replica logs in" log_in stale demo
 stay old web demo
 sed -i 's/^\[client\]$/&\nrelogin = yes/' "$DIR/steady/ringkeep.conf"
 stay repeats steady demo
-no_failed_login() { prints_no 'a login failed|is blocked' as stale second client doctor; }
+RINGKEEP_CONF=$DIR/steady/ringkeep.conf foreign python3 -B "$here/tests/lib/stale_parent.py" \
+    "$BUILD/libringkeep-pkcs11.so" "$(pin demo)" &
+forking=$!
+t "a parent logs in" wait_ok 30 "its login" test -e parent.ready
+attempts_left() { admin m1 --json keyring roles demo | jq '.rows[] | select(.role == "krco").tries_left'; }
 
 t "app rotate refuses another role's password" refused_text 4 'the login to the keyring failed' step rotate po second
 t "app end-old refuses another role's password" refused 4 step end-old po
@@ -35,7 +39,10 @@ t "an old login is listed beside a new one of the same client" wait_ok 20 "the r
 t "the old password ends" step end-old second
 t "its login ends" is_logged_out old
 t "a process that repeats the ended password is refused" is_logged_out repeats
-t "repeating an ended password spends no attempt" no_failed_login
+touch ended
+wait "$forking"
+t "a dozen children of such a process are refused" is $? 0
+t "all these processes spend one attempt together" is "$(attempts_left)" 9
 leave repeats
 t "the old password can be ended again" step end-old second
 t "the new one's login stays" keeps_signing new
@@ -45,7 +52,6 @@ stay other client second
 
 t "delays begin with the first failure" as client second policy set --keyring demo --policy max_failed=1
 t "each exempt neighbor has one wrong password checked" each is_wrong demo "${neighbors[@]}"
-t "the doctor reports these failures" refused 1 no_failed_login
 t "their exemptions have ended" each is_delayed second n1 n6
 t "the ended password exempts nobody" is_delayed stale demo
 t "the client with the right password logs in" log_in web second
