@@ -178,6 +178,20 @@ static enum err leave_alone(struct app *app)
     return ERR_OK;
 }
 
+/* The directory's password is tried only after the keyring is assigned, and at the cost of an
+ * attempt. The officer's is known beforehand. */
+static enum err check_officer_password(const struct app *app)
+{
+    if (app->role == ROLE_KRCO && app->apply.planned > 0 && app->user.saved && app->officer.saved &&
+        !password_same(&app->user.value, &app->officer.value)) {
+        return cli_error(app->s, ERR_USAGE,
+                         "%s holds another password than %s; give the officer of each keyring a "
+                         "client of its own, such as manager-%s",
+                         app->user.file, app->officer.file, app->keyring.label);
+    }
+    return ERR_OK;
+}
+
 enum err app_converge(struct apply *a)
 {
     struct app *app = (struct app *)a;
@@ -190,6 +204,7 @@ enum err app_converge(struct apply *a)
     if (app->handed_over) {
         return leave_alone(app);
     }
+    TRY(check_officer_password(app));
     if (app->s->options.dry_run) {
         return create_key(app, false);
     }

@@ -183,7 +183,8 @@ void judge_app_roles(const struct evidence *e, struct verdict *v)
         verdict_problem(v, " (%u such assignments in all)", s->officers);
     }
     verdict_problem(v, ": give its application a new client, remove the old one with 'ringkeep "
-                       "app remove', and change the officer's password");
+                       "app remove', and change the officer's password (an officer's own client "
+                       "needs a name that begins with manager)");
     verdict_fix_word(v, "ringkeep app add NAME --keyring ", s->first_keyring);
     verdict_fix(v, " --officer-file FILE");
 }

@@ -12,6 +12,9 @@ ends_officers() { signs manager web && wait_ok 20 "the report" shown manager old
 MEMBERS=1 t "a member is up" up
 t "an application runs as the CU" add web --key tls
 t "another runs as the officer" add manager --keyring web --role krco
+t "a second keyring is added" add spare
+t "its officer needs a client of its own" refused_text 2 'manager/pin holds another password than spare.officer.pin' add manager --keyring spare --role krco
+t "that refusal assigns nothing" prints_no manager admin m1 keyring show spare
 t "both roles are recorded" is "$(admin m1 --json keyring clients web | jq -c '[.rows[] | .name + "=" + .role] | sort')" '["manager=krco","web=cu"]'
 t "another keyring shares the officer's file, as one of another cluster may" add other --officer-file web.officer.pin
 t "the officer's rotation names no other application" names / manager --role krco
