@@ -58,8 +58,8 @@ static enum err ask_yes(struct cli *s, const struct question *q, bool *yes)
 {
     char answer[64];
     TRY(ask(s, q, answer, sizeof(answer)));
-    *yes = strcmp(answer, "yes") == 0;
-    REQUIRE(*yes || strcmp(answer, "no") == 0,
+    *yes = strcmp(answer, "yes") == 0 || strcmp(answer, "y") == 0;
+    REQUIRE(*yes || strcmp(answer, "no") == 0 || strcmp(answer, "n") == 0,
             cli_error(s, ERR_USAGE, "answer yes or no, not '%s'", answer));
     return ERR_OK;
 }

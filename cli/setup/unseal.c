@@ -100,8 +100,8 @@ enum err setup_unseal(struct setup *x, struct apply *a)
     TRY(unseal_credential_delete(s, format_field(status, "co_password_stamp")));
     TRY(await_test(x, &store, true));
     for (unsigned i = 0; i < ways.count; i++) {
-        cli_remark(s, "the way %s unseals this member%s", ways.way[i].name,
-                   ways.way[i].encrypt[0] == '\0' ? ", also away from its network" : "");
+        cli_remark(s, "the way '%s' can unseal this member%s", ways.way[i].name,
+                   ways.way[i].encrypt[0] == '\0' ? ", even away from its network" : "");
     }
     return ERR_OK;
 }

@@ -31,7 +31,7 @@ t "the modes exclude each other" refused_text 2 "give only one of" admin m1 clus
 t "they cannot be sealed" refused_text 2 "only writes a log" admin m1 seal cluster unseal --unattended
 run_service
 t "a service without a key says so" logs "has no unseal key; to make one, run: ringkeep setup"
-t "the default way is set up, and named" refused_text 0 "the way systemd unseals this member, also away" set_up m1 co
+t "the default way is set up, and named" refused_text 0 "the way 'systemd' can unseal this member, even away" set_up m1 co
 t "the check passes at once" result_is auto-unseal passed
 first=$(member_field m1 unseal_key)
 
