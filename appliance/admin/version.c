@@ -7,6 +7,7 @@
 #include "appliance/command/handlers.h"
 #include "appliance/command/preview.h"
 #include "appliance/command/step.h"
+#include "appliance/health/checklist/checklist.h"
 #include "keyring/store/query.h"
 #include "keyring/store/version_hold.h"
 
@@ -16,11 +17,12 @@
 #include "proto/wire.h"
 
 #define POLL_MS 100u
+#define SURVEY_MS 5000u /* for the members to report their gateways */
 #define RAISE_MS 15000u /* the leader's time to raise the version, including an election */
 
 struct finalize {
     uint32_t version; /* that all members support */
-    uint64_t until_ms;
+    uint64_t began_ms, until_ms;
 };
 
 /* -- cluster hold -- */
@@ -115,13 +117,32 @@ static void on_released(struct admin_request *r, const struct outcome *outcome)
     admin_visible(r, outcome->index, await_raise);
 }
 
-static void finalize(struct admin_request *r)
+/* Whether the command raises the version to one whose keys a gateway of an earlier release cannot
+ * all use. The rise to the floor must not depend on gateways, which cannot connect before it. */
+static bool concerns_gateways(const struct admin_request *r, uint32_t version)
+{
+    return version > cluster_version(r->a->cluster) && !appliance_is_below_floor(r->a);
+}
+
+/* Fails the request and returns false if there is such a gateway. */
+static bool check_gateway(struct admin_request *r, const char *old)
+{
+    char text[LIMIT_NAME + 128];
+    if (old == NULL) {
+        return true;
+    }
+    (void)snprintf(text, sizeof text,
+                   "nothing was changed, because %s runs an older release, and could not use new "
+                   "keys: upgrade or stop it first",
+                   old);
+    admin_fail(r, ERR_WRONG_STATE, text);
+    return false;
+}
+
+static void end_hold(struct admin_request *r)
 {
     Ringkeep__AccountRoleDelete m = RINGKEEP__ACCOUNT_ROLE_DELETE__INIT;
-    struct finalize *f = admin_state(r, sizeof *f, NULL);
-    if (f == NULL || !find_common_version(r, &f->version)) {
-        return;
-    }
+    struct finalize *f = r->state;
     f->until_ms = clock_mono_ms(r->a->clock) + RAISE_MS;
     if (version_hold_is(r->a->store, false)) {
         await_raise(r);
@@ -130,6 +151,32 @@ static void finalize(struct admin_request *r)
     m.name = wire_text(VERSION_HOLD_ROLE);
     admin_propose(r, RINGKEEP__COMMAND__OP_ACCOUNT_ROLE_DELETE, &m, "removing the hold",
                   on_released);
+}
+
+static void await_gateways(struct admin_request *r)
+{
+    const struct finalize *f = r->state;
+    const char *old = NULL;
+    if (!checklist_find_old_gateway(r->a, f->began_ms, &old) &&
+        clock_mono_ms(r->a->clock) < f->began_ms + SURVEY_MS) {
+        admin_later(r, POLL_MS, await_gateways);
+    } else if (check_gateway(r, old)) {
+        end_hold(r);
+    }
+}
+
+static void finalize(struct admin_request *r)
+{
+    struct finalize *f = admin_state(r, sizeof *f, NULL);
+    if (f == NULL || !find_common_version(r, &f->version)) {
+        return;
+    }
+    f->began_ms = clock_mono_ms(r->a->clock);
+    if (concerns_gateways(r, f->version)) {
+        await_gateways(r);
+    } else {
+        end_hold(r);
+    }
 }
 
 /* Below the floor the core is sealed and cannot check a password, so floor_check admits only root.
@@ -148,8 +195,13 @@ void admin_cluster_finalize_preview(struct admin_request *r)
     STORE_VIEW_SCOPED *view = NULL;
     const uint32_t version = cluster_version(r->a->cluster);
     uint32_t common = 0;
+    const char *old = NULL;
     if (!find_common_version(r, &common) || !admin_view(r, &view, NULL) ||
         !admin_require(r, custom_role_check_unused(view, VERSION_HOLD_ROLE))) {
+        return;
+    }
+    (void)checklist_find_old_gateway(r->a, 0, &old);
+    if (concerns_gateways(r, common) && !check_gateway(r, old)) {
         return;
     }
     if (appliance_is_below_floor(r->a)) {

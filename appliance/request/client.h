@@ -20,6 +20,7 @@ struct client {
     struct ahead *ahead; /* owned by the listener, like the next two */
     struct searches *searches; /* the scheduler for searches (searches.h) */
     struct refused_clients *refused;
+    bool is_older;           /* its hello came from an earlier release */
     bool too_old;            /* its hello was refused, and the connection is ending */
     uint32_t ca_generation;  /* its CA's generation if current at the handshake, else 0 */
     bool ca_retired;         /* its CA is retired, so it may send only a hello */

@@ -258,6 +258,7 @@ void op_hello(struct request *r)
         request_reply(r, &reply);
         return;
     }
+    r->client->is_older = hello->minor < PROTOCOL_MINOR;
     refused_clients_clear(r->client->refused, r->client->name);
     if (hello->has_min_index || !cluster_is_member(r->a->cluster)) {
         request_ca_hello(r, answer_hello);

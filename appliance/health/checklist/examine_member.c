@@ -90,6 +90,8 @@ void examine_mtk(struct checklist *c, struct remark *r)
     if (lost) {
         CHECK_APPEND(r->problem, "the core would not start again, because %s", causes[fault]);
         CHECK_APPEND(r->fix, "cp -p COPY FILE");
+    } else if (mtk == LAUNCHER_MTK_OTHER) {
+        CHECK_APPEND(r->fix, MOVE_OTHER_MTK);
     }
     if (fault == CORE_FAULT_TPM || access(TPM_FILE, F_OK) == 0) {
         CHECK_APPEND(r->examined,

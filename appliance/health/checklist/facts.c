@@ -193,6 +193,7 @@ enum err facts_encode(struct checklist *c, enum facts_query query, struct buf *o
     gateways_list_connected(c, &gateways);
     m.has_gateways = gateways.complete;
     m.gateways = wire_array(gateways.id[0], gateways.count * sizeof gateways.id[0]);
+    m.old_gateway = gateways.old;
     return message_pack(out, &m, LIMIT_FRAME_ADMIN);
 }
 
@@ -203,6 +204,8 @@ static void take_gateways(const Ringkeep__MemberFacts *m, struct connected_gatew
     if (out->count > 0) {
         memcpy(out->id, m->gateways.data, m->gateways.len);
     }
+    (void)text_printable(bytes_of_text(m->old_gateway == NULL ? "" : m->old_gateway), out->old,
+                         sizeof out->old);
 }
 
 enum err facts_decode(struct bytes answer, struct surveyed *s)
@@ -223,6 +226,7 @@ enum err facts_decode(struct bytes answer, struct surveyed *s)
     f->backup_location = m->backup_location;
     f->ahead_min_s = (int64_t)m->wall_s - (int64_t)clock_wall_s(s->c->task.a->clock);
     f->ahead_max_s = (int64_t)m->wall_s - (int64_t)s->asked_s;
+    s->answered_ms = s->asked_ms;
     s->facts_ms = s->asked_ms - m->age_ms;
     if (m->problem != NULL) {
         (void)snprintf(f->problem, sizeof f->problem, "%s", m->problem);

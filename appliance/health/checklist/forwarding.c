@@ -20,6 +20,9 @@
 #define UNREAD_S 15u                         /* rsyslog may poll for files every ten seconds */
 #define RUNNING "/run/systemd/units/invocation:"
 #define RESTART "systemctl restart rsyslog"
+#define BOOT_MS 15000u /* after a boot, rsyslog has had no time to write statistics */
+
+static const char no_statistics[] = "rsyslog is not running, or writes no statistics";
 
 struct probe_result {
     struct rsyslog_server server;
@@ -214,7 +217,7 @@ static struct problem problem_of_rsyslog(struct forwarding *f,
                                      "impstats",
                                      true };
         }
-        return (struct problem){ "rsyslog is not running, or writes no statistics", false };
+        return (struct problem){ no_statistics, false };
     }
     if (f->queue.stuck) {
         return (struct problem){ "audit records wait unsent in rsyslog's queue", false };
@@ -264,6 +267,8 @@ void examine_audit_forwarding(struct checklist *c, struct remark *r)
     if (known && f->last.fault != RSYSLOG_REACHED) {
         CHECK_APPEND(r->problem, "%s, which stops audit forwarding", f->last.why);
         put_setup(&config.server, f->last.fault, r);
+    } else if (problem.text == no_statistics && now_ms - c->opened_ms < BOOT_MS) {
+        r->unknown = r->is_set_up = true;
     } else if (problem.text != NULL) {
         CHECK_APPEND(r->problem, "%s", problem.text);
         if (!problem.needs_setup) {

@@ -46,6 +46,7 @@ struct connected_gateways {
     bool complete; /* false if the member has more gateways */
     unsigned count;
     uint8_t id[CHECKLIST_GATEWAYS][DIGEST_SIZE];
+    char old[LIMIT_NAME + 1]; /* one of an earlier release, or empty */
 };
 
 struct facts {
@@ -67,6 +68,7 @@ struct surveyed {
     uint64_t raft_id; /* 0 marks a free slot */
     bool asking;
     uint64_t asked_ms, asked_s;
+    uint64_t answered_ms;         /* of the last query that it answered */
     uint64_t tried_ms;            /* of the last query for health that it answered */
     uint64_t facts_ms, health_ms; /* these are no older than this time; 0 if there are none */
     struct facts facts;
@@ -113,6 +115,8 @@ bool checklist_release(struct checklist *c);
 /* Appends this member's packed MemberFacts, and starts to read the core for the next answer. */
 enum err facts_encode(struct checklist *c, enum facts_query query, struct buf *out) MUST_USE;
 enum err facts_decode(struct bytes answer, struct surveyed *s) MUST_USE;
+/* Returns the member's slot, or NULL. */
+const struct surveyed *survey_find(const struct checklist *c, uint64_t raft_id);
 /* Asks the members whose facts and health predate since_ms. Returns true once there are none. */
 bool survey_refresh(struct checklist *c, uint64_t since_ms);
 
@@ -127,6 +131,9 @@ void forwarding_demand(struct forwarding *f, uint64_t now_ms);
 uint64_t forwarding_age_ms(const struct forwarding *f, uint64_t now_ms);
 
 /* -- examine_member.c, examine_backups.c: a member's own results -- */
+
+/* The daemon does not know the path of an MTK outside the core's directory. */
+#define MOVE_OTHER_MTK "systemctl stop ringkeep && mv OLD FILE && ringkeep setup --mtk FILE"
 
 void examine_hosts(struct checklist *c, struct remark *r);
 void examine_core_user(struct checklist *c, struct remark *r);

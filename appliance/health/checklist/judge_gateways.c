@@ -51,7 +51,13 @@ static void note_connection(void *arg, const struct client *c)
         wanted = memcmp(g->id, c->spki_hash, DIGEST_SIZE) == 0 ||
                  memcmp(g->previous, c->spki_hash, DIGEST_SIZE) == 0;
     }
-    if (!wanted || l->now_ms - c->heard_ms >= SILENT_MS || gateways_include(list, c->spki_hash)) {
+    if (!wanted || l->now_ms - c->heard_ms >= SILENT_MS) {
+        return;
+    }
+    if (c->is_older) {
+        (void)snprintf(list->old, sizeof list->old, "%s", c->name);
+    }
+    if (gateways_include(list, c->spki_hash)) {
         return;
     }
     if (list->count == CHECKLIST_GATEWAYS) {
@@ -69,6 +75,22 @@ void gateways_list_connected(const struct checklist *c, struct connected_gateway
         client_listener_each(a->clients, note_connection,
                              &(struct listing){ &c->watch.known, out, clock_mono_ms(a->clock) });
     }
+}
+
+bool checklist_find_old_gateway(const struct appliance *a, uint64_t since_ms, const char **name)
+{
+    struct cluster_member members[LIMIT_MEMBERS];
+    const unsigned count = cluster_members(a->cluster, members, LIMIT_MEMBERS);
+    bool is_current = true;
+    *name = NULL;
+    for (unsigned i = 0; a->checklist != NULL && i < count; i++) {
+        const struct surveyed *s = survey_find(a->checklist, members[i].raft_id);
+        is_current = is_current && s != NULL && s->answered_ms >= since_ms;
+        if (s != NULL && members[i].alive && s->facts.gateways.old[0] != '\0') {
+            *name = s->facts.gateways.old;
+        }
+    }
+    return is_current;
 }
 
 /* -- the store -- */

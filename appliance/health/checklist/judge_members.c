@@ -18,7 +18,7 @@ void judge_mtk(const struct evidence *e, struct verdict *v)
         }
     }
     if (v->found) {
-        verdict_fix(v, "systemctl stop ringkeep && mv OLD FILE && ringkeep setup --mtk FILE");
+        verdict_fix(v, MOVE_OTHER_MTK);
         verdict_examined(v, "looked at where each MTK was at its core's start");
         return;
     }

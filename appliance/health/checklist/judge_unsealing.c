@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The check of automatic unsealing. The daemon never has the unseal key, so it relies on the report
  * of the process that does (host/auto_unseal.h). */
+#include <string.h>
+
 #include "appliance/health/checklist/internal.h"
 #include "appliance/command/step.h"
 #include "appliance/state/host.h"
@@ -31,11 +33,14 @@ void examine_auto_unseal(struct checklist *c, struct remark *r)
         return;
     }
     r->passes = report.state == UNSEAL_WORKS;
-    r->unknown = report.state == UNSEAL_TESTING;
+    /* That wait belongs to every start, and its report outlasts it by a round. */
+    r->unknown =
+        report.state == UNSEAL_TESTING ||
+        (report.state == UNSEAL_FAILS && strstr(report.problem, UNSEAL_AWAITS_PEERS) != NULL);
     r->early = report.state == UNSEAL_HAS_PASSWORD;
     if (r->early) {
         CHECK_APPEND(r->problem, "automatic unsealing still stores the CO password");
-    } else if (report.state == UNSEAL_FAILS) {
+    } else if (report.state == UNSEAL_FAILS && !r->unknown) {
         CHECK_APPEND(r->problem, "automatic unsealing reports \"%.*s\"", PROBLEM_SHOWN,
                      report.problem);
     }

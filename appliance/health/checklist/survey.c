@@ -13,7 +13,7 @@
 
 #define RECENT_MS 30000u /* plain `status` ignores older facts */
 
-static const struct surveyed *find(const struct checklist *c, uint64_t raft_id)
+const struct surveyed *survey_find(const struct checklist *c, uint64_t raft_id)
 {
     for (unsigned i = 0; c != NULL && i < LIMIT_MEMBERS; i++) {
         if (c->member[i].raft_id == raft_id) {
@@ -99,9 +99,9 @@ static unsigned list_members(struct checklist *c, struct cluster_member out[LIMI
 /* Returns NULL if the member cannot be asked now. */
 static struct surveyed *slot_for(struct checklist *c, const struct cluster_member *m)
 {
-    const struct surveyed *found = find(c, m->raft_id);
+    const struct surveyed *found = survey_find(c, m->raft_id);
     if (found == NULL) {
-        found = find(c, 0);
+        found = survey_find(c, 0);
     }
     if (found == NULL || !can_answer(m)) {
         return NULL;
@@ -187,7 +187,7 @@ void survey_evidence(const struct appliance *a,
     out->count = cluster_members(a->cluster, out->member, LIMIT_MEMBERS);
     qsort(out->member, out->count, sizeof out->member[0], by_name);
     for (unsigned i = 0; i < out->count; i++) {
-        const struct surveyed *s = find(a->checklist, out->member[i].raft_id);
+        const struct surveyed *s = survey_find(a->checklist, out->member[i].raft_id);
         if (s == NULL || s->facts_ms == 0 || !can_answer(&out->member[i])) {
             continue;
         }

@@ -28,7 +28,13 @@ step "it stores keys" eval 'at_old sales:register:{principal,gone} && old import
 t "the old member's cluster has one set of names" at_new sales:finds:principal staff:taken:principal
 step "the member is upgraded" restart_alone
 t "a cluster that is held has one set of names" at_new staff:taken:principal
+names_old_gateway() { admin m1 --json status | grep 'upgrade gateway-.*runs an older release'; }
+t "status names the gateway of the release" wait_ok 30 "the advice" names_old_gateway
+t "finalize refuses to leave it behind" refused_text 1 'gateway-.* and could not use new keys' po m1 cluster finalize
+t "a dry run of finalize refuses too" refused_text 1 'upgrade or stop it first' admin m1 cluster finalize --dry-run
+gateway_stop gateway
 step "the version rises" po m1 cluster finalize
+step "the gateway of the release starts again" old gateway_start gateway
 step "the command line gets the keyring" po m1 keyring assign kmip demo-client
 
 t "the release serves a name of one application" eval 'at_new staff:register:alone && at_old staff:finds:alone'

@@ -57,6 +57,7 @@ t "the cluster notes that" wait_ok 20 "a command" has_advanced
 mv m3/core/mtk m3/mtk
 t "a member restarts with its MTK in another directory" restart m3 --mtk "$DIR/m3/mtk"
 t "that is still a finding" finds mtk "m1 m2 m3"
+t "the fix that names the default file is not for that member" is "$(check_field mtk fix_on | tr -d ,)" "m1 m2"
 mount -t tmpfs -o mode=755 tmpfs /mnt && mv m3/mtk /mnt/mtk
 new_clock() { head -c 8 /dev/zero >/etc/skew.new && mv /etc/skew.new /etc/skew; } # for new processes
 new_clock

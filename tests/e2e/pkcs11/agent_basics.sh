@@ -7,10 +7,10 @@
 . "$here/tests/lib/agent.sh"
 MEMBERS=1 t "a member is up" up
 t "an application is added" new_application web
-agent_finding() { "$BUILD/ringkeep" --config web/ringkeep.conf --json client doctor | jq -r '.rows[] | select(.subject == "agent").grade'; }
-t "the doctor warns of a missing agent" is "$(agent_finding)" warn
+doctor_says() { refused_text 0 "$1" "$BUILD/ringkeep" --config web/ringkeep.conf client doctor; }
+t "the doctor warns of a missing agent" doctor_says 'warn +agent .*so each process calls the members itself'
 start_agent web
-t "the doctor finds the agent" is "$(agent_finding)" ok
+t "the doctor finds the agent" doctor_says 'ok +agent +listens at'
 t "the agent signs, verifies, encrypts and decrypts" agent_case web operations
 t "a logout ends the connection" agent_case web logout
 t "a forked child of another user has a connection of its own" agent_case web fork
