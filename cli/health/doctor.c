@@ -472,8 +472,6 @@ static void show_text(struct cli *s, const void *arg)
     }
 }
 
-/* Checks one cluster's files and members. Returns false if the configuration is invalid, which ends
- * the checks. */
 static void check_agent(struct doctor *d)
 {
     char path[CLIENT_PATH];
@@ -491,6 +489,8 @@ static void check_agent(struct doctor *d)
     doctor_add_finding(d, ERR_OK, DOCTOR_OK("agent", "agent"), "listens at %s", path);
 }
 
+/* Checks one cluster's files and members. Returns false if the configuration is invalid, which ends
+ * the checks. */
 static bool check_cluster(struct doctor *d, const char *path)
 {
     const enum err e = check_configuration(d, path);

@@ -1,6 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* One call logs in for all that wait, so an outdated password costs a process at most one attempt.
- */
+/* One call logs in for all that wait, so an outdated password costs a process one attempt. */
 #include "client/link/relogin.h"
 
 #include "base/clock.h"
@@ -118,12 +117,10 @@ static enum err attempt(struct ringkeep_client *c, struct client_keyring *k, uin
     struct client_relogin *r = &k->login.relogin;
     const struct client_relogin before = *r;
     uint64_t wrong_at = r->wrong_at;
-    __attribute__((
-        cleanup(presentation_drop))) struct client_presentation p = { .keyring = k,
-                                                                      .id = r->id,
-                                                                      .timeout_ms = timeout_ms,
-                                                                      .role = k->login.role,
-                                                                      .rotation = r->rotation };
+    __attribute__((cleanup(presentation_drop))) struct client_presentation p = {
+        .keyring = k, .id = r->id, .timeout_ms = timeout_ms, .role = k->login.role
+    };
+    p.rotation = r->rotation;
     if (r->password.size > 0) {
         TRY(secret_copy(&p.password, secret_bytes(&r->password)));
     }
