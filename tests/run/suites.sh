@@ -9,10 +9,13 @@ rare=(other_debian benchmarks libraft_workarounds spin_models systemd_service sy
     rolling_upgrade)
 # Tests that build the product a second time, or an image of it. Each has a release stage of its own.
 staged=(tsan docker_compose)
-# Tests that need a quarter of a minute of a processor or more. CI runs them, but plain `make test` does not.
-slow=(alerts_provoked attack_catalogue chaos_short cluster_members cluster_transfer combined_calls core_damage
-    disk_rollback gateway_kmip_names key_leaks log_check log_damage make_install member_disk offline_check peer_unseal released_data
-    ring_corruption role_logins secret_leaks simulator state_transfer strict_lease tutorials)
+# The tests that cost most time or processor. CI runs them, but plain `make test` does not, so that it ends in 12 minutes.
+slow=(alert_rules alerts_provoked attack_catalogue audit_callers audit_events audit_records backup_named_keys chaos_short
+    cluster_members cluster_transfer combined_calls core_damage debian_packages disk_rollback full_disk gateway_erase
+    gateway_kmip_guards gateway_kmip_names gateway_kmip_owners gateway_kms_kmip gateway_status hsm_programs key_leaks
+    listener_capacity listener_limits log_check log_damage make_install member_disk non_voting_members offline_check peer_unseal
+    provoke_disk raft_snapshots release_tools released_data ring_corruption role_logins search_index secret_leaks simulator
+    smk_backup state_transfer store_swaps strict_keyrings strict_lease terminal_output tutorials)
 # Unit tests that take more than a few seconds.
 slow_units=(cluster_members cluster_transfer hsm_key_checks hsm_pqc keymgr_clone log_check p11_shared raft_chaos
     raft_membership raft_replica raft_snapshots)
