@@ -29,6 +29,7 @@ old_use_is() { # old_use_is CLIENT REASON
     is "$(admin "${AT:-m1}" --json app passwords demo | jq -r --arg name "$1" '.rows[]? | select(.name == $name).reason')" "$2"
 }
 warnings() { admin "${AT:-m1}" --json status | grep -c -m 1 'old password of keyring demo (krco) still works'; }
+officer_attempts() { admin m1 --json keyring roles demo | jq '.rows[] | select(.role == "krco").tries_left'; }
 # stay NAME CLIENT PASSWORD: starts an application that logs in once, and runs until `leave NAME`. Do not call inside t.
 stay() {
     while [ -d "$DIR" ] && [ ! -e "$DIR/$1.end" ]; do echo sign && nap 0.2; done |

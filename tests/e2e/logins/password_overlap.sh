@@ -17,7 +17,6 @@ RINGKEEP_CONF=$DIR/steady/ringkeep.conf foreign python3 -B "$here/tests/lib/stal
     "$BUILD/libringkeep-pkcs11.so" "$(pin demo)" &
 forking=$!
 t "a parent logs in" wait_ok 30 "its login" test -e parent.ready
-attempts_left() { admin m1 --json keyring roles demo | jq '.rows[] | select(.role == "krco").tries_left'; }
 
 t "app rotate refuses another role's password" refused_text 4 'the login to the keyring failed' step rotate po second
 t "app end-old refuses another role's password" refused 4 step end-old po
@@ -42,7 +41,7 @@ t "a process that repeats the ended password is refused" is_logged_out repeats
 touch ended
 wait "$forking"
 t "a dozen children of such a process are refused" is $? 0
-t "all these processes spend one attempt together" is "$(attempts_left)" 9
+t "all these processes spend one attempt together" is "$(officer_attempts)" 9
 leave repeats
 t "the old password can be ended again" step end-old second
 t "the new one's login stays" keeps_signing new
