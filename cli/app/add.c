@@ -206,6 +206,7 @@ static enum err run(struct app *app)
                                  .attended = true };
     const enum err e = apply_run(&app->apply, app_converge);
     app->apply.d = NULL;
+    (void)password_name_refused(s, e);
     if (e != ERR_OK && !s->options.dry_run && json_array_size(changes) > 0) {
         cli_note(s, "keep the files, and repeat the command to resume");
     }

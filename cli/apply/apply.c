@@ -102,6 +102,7 @@ enum err cli_apply(struct cli *s)
                          "--member");
     }
     const enum err e = apply_declaration(s, &d, output_is_json(s) ? NULL : s->out, changes);
+    (void)password_name_refused(s, e);
     const size_t count = json_array_size(changes);
     if (e != ERR_OK) {
         output_json_rows(s, changes); /* a failure lists the steps before it */

@@ -34,6 +34,8 @@ t "key holders are referred to the steps" refused_text 2 'key holders answer for
 t "a missing CO password is noticed first" refused_text 2 co-pin-file app add web "${po[@]}"
 t "none of this wrote anything" test ! -e web -a ! -e web.officer.pin -a ! -e demo-client
 t "a wrong CO password stops the run" refused_text 4 'repeat the command to resume' app add web "${po[@]}" --co-pin-file "$(pin wrong)"
+t "the wrong one of the two passwords is named" refused_text 4 'the CO password was refused; it came from .*wrong' \
+    app add web "${po[@]}" --co-pin-file "$(pin wrong)"
 t "it resumes, with passwords from descriptors" app add web --key tls --po-pin-fd 5 --co-pin-fd 6 5<"$(pin po)" 6<"$(pin co)"
 t "another application's directory is refused" refused_text 2 'has the key of client web' add stranger --out web
 t "another role is refused" refused_text 2 'is set up for the role' add web --role krco
