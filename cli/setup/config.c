@@ -2,6 +2,7 @@
 /* Writes, compares and edits the member's ringkeepd.conf. An edit keeps all other lines. */
 #include <errno.h>
 #include <fcntl.h>
+#include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
@@ -22,6 +23,17 @@ const char *setup_config_path(const struct setup *x, char out[CLI_PATH])
 {
     if (access(machine_path(x->s, "ringkeepd.conf", out), F_OK) != 0 && x->s->options.dir == NULL) {
         (void)snprintf(out, CLI_PATH, SERVICE_CONFIG);
+    }
+    return out;
+}
+
+/* The service's file is a link, and the manual names its target. */
+static const char *shown_path(const struct setup *x, char out[CLI_PATH])
+{
+    char link[CLI_PATH];
+    (void)machine_path(x->s, "ringkeepd.conf", link);
+    if (x->s->options.dir != NULL || realpath(link, out) == NULL) {
+        return setup_config_path(x, out);
     }
     return out;
 }
@@ -129,7 +141,7 @@ enum err setup_check_config(struct setup *x)
                      "setup: %s says that this member is '%s' at %s, not '%s' at %s. Use the "
                      "configured values, or correct the [member] section, restart the member and "
                      "run setup again",
-                     machine_path(x->s, "ringkeepd.conf", path), name, client, x->name, wanted);
+                     shown_path(x, path), name, client, x->name, wanted);
 }
 
 /* -- editing -- */
@@ -204,7 +216,7 @@ enum err setup_config_keep(struct setup *x, const char *section, const char *key
             cli_error(x->s, ERR_EXISTS,
                       "setup: %s already sets %s = %s under [%s]; remove that line, or omit the "
                       "option",
-                      machine_path(x->s, "ringkeepd.conf", path), key, present, section));
+                      shown_path(x, path), key, present, section));
     return ERR_OK;
 }
 
@@ -266,7 +278,7 @@ static enum err create(struct setup *x, const char *path)
 
 enum err setup_config_install(struct setup *x)
 {
-    char path[CLI_PATH], link[CLI_PATH];
+    char path[CLI_PATH], link[CLI_PATH], shown[CLI_PATH];
     (void)setup_config_path(x, path);
     (void)machine_path(x->s, "ringkeepd.conf", link);
     const bool needs_link = strcmp(path, link) != 0;
@@ -278,7 +290,7 @@ enum err setup_config_install(struct setup *x)
     } else if (setup_config_is_outdated(x)) {
         TRY(correct(x));
     } else {
-        cli_remark(x->s, "keeping the existing configuration %s", link);
+        cli_remark(x->s, "keeping the existing configuration %s", shown_path(x, shown));
     }
     if (needs_link) {
         (void)unlink(link); /* removes a dangling link */

@@ -73,7 +73,7 @@ done <"$DIR/commands"
 for m in m1 m2 m3; do t "$m is healthy" wait_ok 30 "$m" all_well "$m"; done
 again() { refused_text 6 "belongs to a cluster already" type_line m1 "ringkeep setup m1 --address 192.0.2.1"; }
 t "setup refuses a member that already belongs to a cluster" again
-stays() { grep "keeping the existing configuration" "$DIR/typed"; }
+stays() { grep "keeping the existing configuration /etc/ringkeep/ringkeepd.conf" "$DIR/typed"; }
 t "a repeated setup keeps the existing configuration" stays
 
 # -- SSH users, only in make service-test --
