@@ -38,13 +38,15 @@ void examine_auto_unseal(struct checklist *c, struct remark *r)
         report.state == UNSEAL_TESTING ||
         (report.state == UNSEAL_FAILS && strstr(report.problem, UNSEAL_AWAITS_PEERS) != NULL);
     r->early = report.state == UNSEAL_HAS_PASSWORD;
+    const bool is_upgrading = cluster_version(a->cluster) < COMMAND_WITH_UNSEAL_KEYS;
     if (r->early) {
-        CHECK_APPEND(r->problem, "automatic unsealing still stores the CO password");
+        CHECK_APPEND(r->problem, "%sautomatic unsealing still stores the CO password",
+                     is_upgrading ? "until the upgrade is complete and final, " : "");
     } else if (report.state == UNSEAL_FAILS && !r->unknown) {
         CHECK_APPEND(r->problem, "automatic unsealing reports \"%.*s\"", PROBLEM_SHOWN,
                      report.problem);
     }
-    if (r->early && cluster_version(a->cluster) < COMMAND_WITH_UNSEAL_KEYS) {
+    if (r->early && is_upgrading) {
         CHECK_APPEND(r->fix, "ringkeep cluster finalize");
     } else if (!host_has_unseal_service()) {
         CHECK_APPEND(r->fix,
