@@ -125,8 +125,9 @@ static bool concerns_gateways(const struct admin_request *r, uint32_t version)
 }
 
 /* Fails the request and returns false if there is such a gateway. */
-static bool check_gateway(struct admin_request *r, const char *old)
+static bool check_gateway(struct admin_request *r)
 {
+    const char *old = checklist_old_gateway(r->a);
     char text[LIMIT_NAME + 128];
     if (old == NULL) {
         return true;
@@ -156,11 +157,10 @@ static void end_hold(struct admin_request *r)
 static void await_gateways(struct admin_request *r)
 {
     const struct finalize *f = r->state;
-    const char *old = NULL;
-    if (!checklist_find_old_gateway(r->a, f->began_ms, &old) &&
+    if (!checklist_has_heard_all(r->a, f->began_ms) &&
         clock_mono_ms(r->a->clock) < f->began_ms + SURVEY_MS) {
         admin_later(r, POLL_MS, await_gateways);
-    } else if (check_gateway(r, old)) {
+    } else if (check_gateway(r)) {
         end_hold(r);
     }
 }
@@ -195,13 +195,11 @@ void admin_cluster_finalize_preview(struct admin_request *r)
     STORE_VIEW_SCOPED *view = NULL;
     const uint32_t version = cluster_version(r->a->cluster);
     uint32_t common = 0;
-    const char *old = NULL;
     if (!find_common_version(r, &common) || !admin_view(r, &view, NULL) ||
         !admin_require(r, custom_role_check_unused(view, VERSION_HOLD_ROLE))) {
         return;
     }
-    (void)checklist_find_old_gateway(r->a, 0, &old);
-    if (concerns_gateways(r, common) && !check_gateway(r, old)) {
+    if (concerns_gateways(r, common) && !check_gateway(r)) {
         return;
     }
     if (appliance_is_below_floor(r->a)) {

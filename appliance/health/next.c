@@ -277,14 +277,13 @@ static void put_next_kmip_expiry(struct admin_request *r)
 static void put_next_version(struct admin_request *r, const struct status_tally *t)
 {
     const uint32_t version = cluster_version(r->a->cluster);
-    const char *gateway = NULL;
+    const char *gateway = checklist_old_gateway(r->a);
     if (t->newest > version && t->old[0] != '\0') {
         admin_step(r, ADVICE("finish-upgrade", t->old, NULL),
                    "finish the rolling upgrade; the cluster stays at version %u until these "
                    "members have the new release: %s",
                    version, t->old);
     }
-    (void)checklist_find_old_gateway(r->a, 0, &gateway);
     if (gateway != NULL) {
         admin_step(r, ADVICE("upgrade-gateway", NULL, NULL),
                    "upgrade %s, which runs an older release, and cannot use all keys of this one",

@@ -32,9 +32,10 @@ void checklist_put_next(struct admin_request *r);
 void checklist_put_next_watched(struct admin_request *r);
 /* Returns "connected", "gone" or "unknown". */
 const char *checklist_gateway_presence(const struct appliance *a, const char *name);
-/* Sets *name to a connected gateway of an earlier release, or to NULL. Returns false if some member
- * has not reported since that time, on the monotonic clock. */
-bool checklist_find_old_gateway(const struct appliance *a, uint64_t since_ms, const char **name);
+/* Returns the name of a connected gateway of an earlier release, or NULL. */
+const char *checklist_old_gateway(const struct appliance *a);
+/* Whether every member has reported since that time, on the monotonic clock. */
+bool checklist_has_heard_all(const struct appliance *a, uint64_t since_ms);
 /* Adds the step that says why automatic unsealing leaves this member sealed. */
 void checklist_put_next_sealed(struct admin_request *r);
 

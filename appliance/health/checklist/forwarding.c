@@ -22,8 +22,6 @@
 #define RESTART "systemctl restart rsyslog"
 #define BOOT_MS 15000u /* after a boot, rsyslog has had no time to write statistics */
 
-static const char no_statistics[] = "rsyslog is not running, or writes no statistics";
-
 struct probe_result {
     struct rsyslog_server server;
     uint64_t began_ms;
@@ -168,7 +166,11 @@ static bool leaves_records_unread(struct forwarding *f, const struct appliance *
 
 struct problem {
     const char *text; /* NULL if there is none */
-    bool needs_setup; /* a restart would change nothing */
+    enum {
+        CURE_RESTART,
+        CURE_SETUP, /* a restart would change nothing */
+        CURE_TIME,  /* just after a boot; later, a restart */
+    } cure;
 };
 
 static bool lacks_permission(const struct appliance *a, const struct rsyslog_config *c)
@@ -185,14 +187,14 @@ static struct problem cause_of_unread(const struct rsyslog_config *c)
     if (!c->has_imfile) {
         return (struct problem){ "rsyslog does not read the audit files, because none of its files "
                                  "loads imfile",
-                                 true };
+                                 CURE_SETUP };
     }
     if (access(RSYSLOG_APPARMOR, X_OK) == 0 && access(RSYSLOG_APPARMOR_RULES, F_OK) != 0) {
         return (struct problem){ "rsyslog does not read the audit files, for which its AppArmor "
                                  "profile lacks Ringkeep's rules",
-                                 true };
+                                 CURE_SETUP };
     }
-    return (struct problem){ "rsyslog does not read the audit files", false };
+    return (struct problem){ "rsyslog does not read the audit files", CURE_RESTART };
 }
 
 static struct problem problem_of_rsyslog(struct forwarding *f,
@@ -202,27 +204,28 @@ static struct problem problem_of_rsyslog(struct forwarding *f,
     if (lacks_permission(a, c)) {
         return (struct problem){ "rsyslog gives up root, and its user has no permission to read "
                                  "the audit files",
-                                 true };
+                                 CURE_SETUP };
     }
     if (systemd_has_stopped_rsyslog()) {
-        return (struct problem){ "rsyslog is not running", false };
+        return (struct problem){ "rsyslog is not running", CURE_RESTART };
     }
     if (c->statistics[0] == '\0') {
-        return (struct problem){ NULL, false };
+        return (struct problem){ NULL, CURE_RESTART };
     }
     read_queue(f, c->statistics, clock_wall_s(a->clock));
     if (!rsyslog_queue_is_current(&f->queue, clock_wall_s(a->clock))) {
         if (c->other_statistics) {
             return (struct problem){ "rsyslog writes no statistics, because a second file loads "
                                      "impstats",
-                                     true };
+                                     CURE_SETUP };
         }
-        return (struct problem){ no_statistics, false };
+        return (struct problem){ "rsyslog is not running, or writes no statistics", CURE_TIME };
     }
     if (f->queue.stuck) {
-        return (struct problem){ "audit records wait unsent in rsyslog's queue", false };
+        return (struct problem){ "audit records wait unsent in rsyslog's queue", CURE_RESTART };
     }
-    return leaves_records_unread(f, a) ? cause_of_unread(c) : (struct problem){ NULL, false };
+    return leaves_records_unread(f, a) ? cause_of_unread(c)
+                                       : (struct problem){ NULL, CURE_RESTART };
 }
 
 /* -- the check -- */
@@ -267,11 +270,11 @@ void examine_audit_forwarding(struct checklist *c, struct remark *r)
     if (known && f->last.fault != RSYSLOG_REACHED) {
         CHECK_APPEND(r->problem, "%s, which stops audit forwarding", f->last.why);
         put_setup(&config.server, f->last.fault, r);
-    } else if (problem.text == no_statistics && now_ms - c->opened_ms < BOOT_MS) {
+    } else if (problem.cure == CURE_TIME && now_ms - c->opened_ms < BOOT_MS) {
         r->unknown = r->is_set_up = true;
     } else if (problem.text != NULL) {
         CHECK_APPEND(r->problem, "%s", problem.text);
-        if (!problem.needs_setup) {
+        if (problem.cure != CURE_SETUP) {
             CHECK_APPEND(r->fix, RESTART);
         } else if (config.server.trial == RSYSLOG_TRY_TLS) {
             put_setup(&config.server, RSYSLOG_REACHED, r);

@@ -77,20 +77,30 @@ void gateways_list_connected(const struct checklist *c, struct connected_gateway
     }
 }
 
-bool checklist_find_old_gateway(const struct appliance *a, uint64_t since_ms, const char **name)
+const char *checklist_old_gateway(const struct appliance *a)
 {
     struct cluster_member members[LIMIT_MEMBERS];
     const unsigned count = cluster_members(a->cluster, members, LIMIT_MEMBERS);
-    bool is_current = true;
-    *name = NULL;
     for (unsigned i = 0; a->checklist != NULL && i < count; i++) {
         const struct surveyed *s = survey_find(a->checklist, members[i].raft_id);
-        is_current = is_current && s != NULL && s->answered_ms >= since_ms;
         if (s != NULL && members[i].alive && s->facts.gateways.old[0] != '\0') {
-            *name = s->facts.gateways.old;
+            return s->facts.gateways.old;
         }
     }
-    return is_current;
+    return NULL;
+}
+
+bool checklist_has_heard_all(const struct appliance *a, uint64_t since_ms)
+{
+    struct cluster_member members[LIMIT_MEMBERS];
+    const unsigned count = cluster_members(a->cluster, members, LIMIT_MEMBERS);
+    for (unsigned i = 0; a->checklist != NULL && i < count; i++) {
+        const struct surveyed *s = survey_find(a->checklist, members[i].raft_id);
+        if (s == NULL || s->answered_ms < since_ms) {
+            return false;
+        }
+    }
+    return true;
 }
 
 /* -- the store -- */
