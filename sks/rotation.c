@@ -64,7 +64,8 @@ struct blob_rotations rotation_summary(const struct record *r)
 
 enum err rotation_check(const struct record *r, unsigned role, uint16_t count)
 {
-    return blob_rotation_check(rotation_count(r, role), has_old(r, role), count);
+    const uint16_t current = rotation_count(r, role);
+    return blob_rotation_check(current, current != count && has_old(r, role), count);
 }
 
 enum err rotation_advance(struct record *r, const struct record_row *next, bool overlaps)
