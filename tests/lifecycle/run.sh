@@ -14,7 +14,7 @@
 #
 # `SEEDS=n` or `MINUTES=n` runs seeds from `SEED` on, and `SEED=3,7` only those. EVENTS is a count (default 10) or a
 # list, such as `tamper:m3,smk_rollover,clear`. A failure prints its list and commands; logs are in `build/lifecycle`.
-# Seeds change meaning with the events, so add findings to tests/e2e/raft/lifecycle_long.sh as lists.
+# Seeds change meaning with the events, so add findings to tests/e2e/raft/lifecycle_*_long.sh as lists.
 set -uo pipefail
 cd "$(dirname "$0")/../.." || exit 1
 for name in SEEDS MINUTES JOBS; do
