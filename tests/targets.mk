@@ -51,10 +51,12 @@ test:
 check:
 	@deploy/install.sh build run
 	@SUITE=quick tests/run/run.sh
+# The long tests compute more than they wait, and would reach their deadlines if more ran at once.
+FEWER_JOBS = JOBS=$${JOBS:-$$((2 * $$(nproc)))}
 LONG_PACKAGES = build run test fuzz clients shells $(FEATURES)
 test-long: transit-clients kms-kmip-clients x509-verifier
 	@deploy/install.sh $(LONG_PACKAGES)
-	@SUITE=long FULL=1 tests/run/run.sh
+	@$(FEWER_JOBS) SUITE=long FULL=1 tests/run/run.sh
 test-changed:
 	@tests/run/changed.sh $(LONG_PACKAGES)
 release-check:
@@ -62,7 +64,7 @@ release-check:
 compat-test:
 	@deploy/install.sh build run $(if $(ONLY),,test clients shells $(FEATURES))
 	@$(MAKE) -s -j$$(nproc) programs $(QUICK_CORE)
-	@tests/compat/run.sh
+	@$(FEWER_JOBS) tests/compat/run.sh
 quick-start-test:
 	@tests/run/quick_start.sh $(RELEASE)
 test-full:

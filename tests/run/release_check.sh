@@ -6,6 +6,7 @@ set -uo pipefail
 cd "$(dirname "$0")/../.." || exit 1
 unset DIR MEMBERS BUILD # the calling make exports its defaults, which would override those of each target
 DEADLINE_MINUTES=90
+declare -A deadline_of=([long]=300 [compat]=300) # these run hundreds of scripts, each with a deadline of its own
 logs=build/release-check
 make="make --no-print-directory"
 
@@ -53,7 +54,7 @@ run_stage() {
     local log=$logs/$1.log began=$SECONDS result passed failed skipped retries
     echo "$1: ${purpose_of[$1]} ($log)"
     : >"$log"
-    RINGKEEP_TEST_RETRIES=$PWD/$log timeout -k 60 "${DEADLINE_MINUTES}m" bash -c "${command_of[$1]}" >>"$log" 2>&1 </dev/null &
+    RINGKEEP_TEST_RETRIES=$PWD/$log timeout -k 60 "${deadline_of[$1]:-$DEADLINE_MINUTES}m" bash -c "${command_of[$1]}" >>"$log" 2>&1 </dev/null &
     wait $!
     case $? in 0) result=ok ;; 124 | 137) result=TIMEOUT ;; *) result=FAILED ;; esac
     read -r passed failed skipped retries < <(counts "$log")

@@ -62,12 +62,14 @@ lint() { lines lint 1800 tests/lint/lint.sh; }
 # -- selecting and ordering the tests --
 
 # Timing tests run one at a time, after all other tests.
-alone=(login_scale_long login_wave oracle_compare oracle_decrypt oracle_field oracle_keyrings oracle_nonce oracle_timing)
+# So do those that count a member's periodic work, or that keep a request waiting, which expires on a busy machine.
+alone=(login_scale_long login_wave oracle_compare oracle_decrypt oracle_field oracle_keyrings oracle_nonce oracle_timing small_jobs_long
+    ha_first_cluster_long ha_gateway_misses_long http_server_long)
 # These tests need the host's network, for the container engine, the Debian mirror or the history checker's Go module.
 host=(other_debian hybrid_cluster_long docker_compose two_containers_long chaos_short)
 # The longest tests start first, so that none of them prolongs the end of the run.
-first=(lifecycle_long docker_compose lint tsan key_leaks attack_catalogue client_programs state_transfer role_logins simulator secret_leaks policy_changes p11_roles
-    pkcs11_conformance strict_keyrings audit_records load_balancing listener_limits provoke_disk)
+first=(lifecycle_{apps,keys,clients}_long docker_compose lint tsan key_leaks attack_catalogue client_programs state_transfer role_logins simulator
+    secret_leaks policy_changes p11_roles pkcs11_conformance strict_keyrings audit_records load_balancing listener_limits provoke_disk)
 
 kind_of() { # NAME: prints the function that runs the test, or nothing if there is no such test
     if compgen -G "tests/unit/*/$1.c" >/dev/null || compgen -G "tests/unit/*/*/$1.c" >/dev/null; then
