@@ -20,12 +20,13 @@ FIRST_RESULTS = {
     "haproxy": "integrations/tls-servers.html",
     "haprox": "integrations/tls-servers.html",
     "haproxy xyzzy": "integrations/tls-servers.html",
-    "Jan 05 03:12:01 host1 app[1234]: 2027-01-05T03:12:01Z ERROR pkcs11: C_Login failed: CKR_PIN_LOCKED": "reference/pkcs11.html#errors",
+    "Jan 05 03:12:01 host1 app[1234]: 2027-01-05T03:12:01Z ERROR pkcs11: C_Login failed: CKR_PIN_LOCKED":
+        "operations/troubleshooting.html#an-application-fails",
     "<b>backup</b>": "operations/backup-and-restore.html",
 }
 AMONG_RESULTS = {
-    "CKR_PIN_LOCKED": "reference/pkcs11.html#errors",
-    "pin_locked": "reference/pkcs11.html#errors",
+    "CKR_USER_NOT_LOGGED_IN": "reference/pkcs11.html#errors",
+    "pin_locked": "reference/errors.html#errors",
     "--auto-unseal": "operations/restart-and-unseal.html#unseal-automatically",
     "<keyring> <label|id>": "reference/cli.html#sign-verify-hmac",
 }
